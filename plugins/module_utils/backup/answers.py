@@ -7,15 +7,14 @@ It only reads the repository. It serves plain HTTP, on loopback by default; use 
 
 from __future__ import annotations
 
-import argparse
-import signal
-import sys
 import threading
 import time
 from typing import Any, Callable, Optional, Sequence
 
+from .. import service_log
 from ..errors import HaError
 from ..http_service import HEADERS, Listeners, LogFunction, Reply, Request, Site, as_json, check_token, failure
+from ..service_runner import argument_parser, exit_code, on_stop_signal
 from . import settings
 from .catalogue import catalogue
 from .repository import Repository
@@ -70,30 +69,23 @@ class CatalogueHandler:
             return self._cached
 
 
-def serve(repository: Repository, *, address: str, port: int, token: str, days: float, say: LogFunction) -> Listeners:
+def serve(repository: Repository, *, address: str, port: int, token: str, days: float, log: LogFunction) -> Listeners:
     """Serve requests in threads until ``close()`` is called on the result.
 
     :raises HaError: ``listen_failed``, ``token_unset``.
     """
-    site = Site(CatalogueHandler(repository, token, days).answer, say, "the catalogue", THREADS, HEADERS)
+    site = Site(CatalogueHandler(repository, token, days).answer, log, "the catalogue", THREADS, HEADERS)
     listeners = Listeners()
     port = listeners.listen(address, port, site)
-    say(6, f"serving the catalogue of {repository.cluster} on {address}, port {port}")
+    log(service_log.INFO, f"serving the catalogue of {repository.cluster} on {address}, port {port}")
     return listeners
 
 
-def _log(priority: int, text: str) -> None:
-    sys.stderr.write(f"<{priority}>{text}\n")
-    sys.stderr.flush()
-
-
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-catalogue", description="Serve the backup catalogue to managers.")
-    parser.add_argument("--config", default=settings.PATH, help=f"the configuration file (default {settings.PATH})")
+    parser = argument_parser("mysql-ha-catalogue", "Serve the backup catalogue to managers.", config_path=settings.PATH)
     options = parser.parse_args(arguments)
     stop = threading.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda _number, _frame: stop.set())
+    on_stop_signal(stop.set)
     try:
         config = settings.load(options.config)
         listeners = serve(
@@ -102,11 +94,11 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             port=config.listen_port,
             token=config.token,
             days=config.policy.promise,
-            say=_log,
+            log=service_log.log,
         )
     except HaError as error:
-        _log(3, str(error))
-        return 78 if error.code.startswith("config_") else 1
+        service_log.log(service_log.ERROR, str(error))
+        return exit_code(error)
     stop.wait()
     listeners.close()
     return 0

@@ -14,7 +14,6 @@ It touches only the writer's files, uses file descriptors instead of paths, and 
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import errno
 import fcntl
@@ -24,12 +23,13 @@ import os
 import pwd
 import signal
 import stat
-import sys
 import threading
 import time
 from typing import Callable, Iterator, Optional, Sequence
 
 from ..errors import HaError
+from ..service_log import log_plain
+from ..service_runner import argument_parser, exit_code, on_stop_signal
 from . import settings
 from .manifest import MANIFEST, PROOFS
 from .repository import FULL, IDENTITY, STREAM, Repository
@@ -41,7 +41,7 @@ _RETRY_AFTER = 300.0
 _MAX_DEPTH = 8
 """Maximum directory depth; a backup has three levels."""
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
 class _StillOpen(Exception):
@@ -51,7 +51,7 @@ class _StillOpen(Exception):
 class OwnershipTransfer:
     """Ownership transfer for one repository. Not thread-safe."""
 
-    def __init__(self, directory: str, cluster: str, writer: int, writers: int, readers: int, log: Say) -> None:
+    def __init__(self, directory: str, cluster: str, writer: int, writers: int, readers: int, log: Log) -> None:
         """Create the repository, or take over one that the writer owned alone.
 
         :param writer: the UID of the writer; ``writers``: its group; ``readers``: the group with read access.
@@ -251,36 +251,30 @@ def _names(line: bytes) -> tuple[str, str]:
     return str(found[0]), str(found[1]) if found[0] else ""
 
 
-def _log(text: str) -> None:
-    sys.stderr.write(" ".join(text.split()) + "\n")
-    sys.stderr.flush()
-
-
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(
-        prog="mysql-ha-custody",
-        description="Take ownership of finished backups, so that the writer cannot change them.",
+    parser = argument_parser(
+        "mysql-ha-custody",
+        "Take ownership of finished backups, so that the writer cannot change them.",
+        config_path=settings.PATH,
     )
-    parser.add_argument("--config", default=settings.PATH, help=f"the configuration file (default {settings.PATH})")
     parser.add_argument("--writer", required=True, help="the user that writes backups; its group has the same name")
     parser.add_argument("--readers", required=True, help="the group that may read backups")
     options = parser.parse_args(arguments)
     stop = threading.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda _number, _frame: stop.set())
+    on_stop_signal(stop.set)
     # The kernel sends SIGIO if a process opens a file for writing while we hold the probing lease on it.
     signal.signal(signal.SIGIO, signal.SIG_IGN)
     try:
         config = settings.load(options.config)
         writer, groups = pwd.getpwnam(options.writer).pw_uid, (options.writer, options.readers)
         writers, readers = (grp.getgrnam(group).gr_gid for group in groups)
-        custody = OwnershipTransfer(config.directory, config.cluster, writer, writers, readers, _log)
+        custody = OwnershipTransfer(config.directory, config.cluster, writer, writers, readers, log_plain)
         while not stop.is_set():
             custody.poll()
             stop.wait(POLL_INTERVAL)
     except (HaError, OSError, KeyError) as error:
-        _log(str(error))
-        return 78 if isinstance(error, HaError) and error.code.startswith("config_") else 1
+        log_plain(str(error))
+        return exit_code(error) if isinstance(error, HaError) else 1
     return 0
 
 

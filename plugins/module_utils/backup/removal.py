@@ -12,7 +12,6 @@ archiver can write to it too. A file is removed only if it was finished before t
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import dataclasses
 import itertools
@@ -27,6 +26,8 @@ from typing import Any, Callable, Iterable, Optional, Sequence
 from .. import durable_file, fault_points
 from ..errors import HaError
 from ..refusal import Refusal
+from ..service_log import log_plain
+from ..service_runner import argument_parser
 from . import index_file, manifest, settings
 from .contents import Contents
 from .index import Closed, Removed
@@ -162,8 +163,9 @@ def _result(found: Plan, *, dry_run: bool) -> dict[str, Any]:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-retention", description="Remove expired backups and binlog files.")
-    parser.add_argument("--config", default=settings.PATH, help=f"the configuration file (default {settings.PATH})")
+    parser = argument_parser(
+        "mysql-ha-retention", "Remove expired backups and binlog files.", config_path=settings.PATH
+    )
     parser.add_argument("--dry-run", action="store_true", help="print what would be removed, and remove nothing")
     options = parser.parse_args(arguments)
     try:
@@ -171,7 +173,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         repository = Repository.open(config.directory, config.cluster)
         found = remove(repository, config.policy, time.time(), dry_run=options.dry_run, lock_timeout=_LOCK_TIMEOUT)
     except HaError as error:
-        sys.stderr.write(f"{error}\n")
+        log_plain(str(error))
         return 1
     sys.stdout.write(json.dumps(_result(found, dry_run=options.dry_run), indent=2) + "\n")
     return 0

@@ -13,26 +13,22 @@ It logs one line per finding to the systemd journal, writes the report, and exit
 
 from __future__ import annotations
 
-import argparse
-import sys
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
+from ..service_log import ERROR, INFO, WARNING, log
+from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser, exit_code
 from . import config, run, signals
 from .config import Config
 from .findings import PASS, SCHEMA_DIFFERS
 from .report import files as report_file
 from .report import formatting as report_words
 
-NO_PASS, COULD_NOT_RUN, WRONG_CONFIG = 1, 75, 78
-"""EX_TEMPFAIL and EX_CONFIG of sysexits.h."""
+NO_PASS = 1
 
-ERROR, WARNING, INFO = 3, 4, 6
-"""journald's priorities."""
-
-_CONFIG_CODES = ("config_", "assertion", "unknown_m", "admin_login_needed")
-"""Prefixes of the error codes that mean an invalid configuration."""
+_CONFIG_CODES = ("assertion", "unknown_m", "admin_login_needed")
+"""Prefixes of the error codes that mean an invalid configuration, besides ``config_``."""
 
 PROGRESS_EVERY = 60.0
 """Seconds between progress lines."""
@@ -41,12 +37,6 @@ Log = Callable[[int, str], None]
 Compare = Callable[[Config, float, Callable[[str], None]], Mapping[str, Any]]
 """Runs the check for a configuration, a start time (epoch seconds) and a progress callback; returns the report of
 ``run.run``."""
-
-
-def log(priority: int, text: str) -> None:
-    """Write one line to the systemd journal; journald reads the priority from the ``<6>`` prefix."""
-    sys.stderr.write(f"<{priority}>{text}\n")
-    sys.stderr.flush()
 
 
 class Progress:
@@ -87,7 +77,7 @@ def compare(settings: Config, now: float, progress: Callable[[str], None]) -> Ma
             now=now,
             admin=settings.admin,
         ),
-        say=progress,
+        log=progress,
     )
 
 
@@ -99,16 +89,16 @@ def work(settings: Config, clock: Callable[[], float], run_check: Compare, logge
     except HaError as error:
         logger(ERROR, str(error))
         _write_failure_metrics(error, now, settings, logger)
-        return WRONG_CONFIG if error.code.startswith(_CONFIG_CODES) else COULD_NOT_RUN
+        return exit_code(error, *_CONFIG_CODES, otherwise=EXIT_TEMPFAIL)
     _log_report(report, logger)
-    exit_code = 0 if report_words.passed(report) else NO_PASS
+    result = 0 if report_words.passed(report) else NO_PASS
     try:
         written = report_file.write(report, settings.place)
     except HaError as error:
         logger(ERROR, str(error))
-        return exit_code or COULD_NOT_RUN
+        return result or EXIT_TEMPFAIL
     logger(INFO, f"report: {written.page}")
-    return exit_code
+    return result
 
 
 def _log_report(report: Mapping[str, Any], logger: Log) -> None:
@@ -138,11 +128,9 @@ def main(
     clock: Callable[[], float] = time.time,
     logger: Log = log,
 ) -> int:
-    parser = argparse.ArgumentParser(
-        prog="mysql-ha-consistency", description="Check data consistency between a primary and its replicas."
+    parser = argument_parser(
+        "mysql-ha-consistency", "Check data consistency between a primary and its replicas.", check=True
     )
-    parser.add_argument("--config", required=True, help="the configuration file of the run")
-    parser.add_argument("--check", action="store_true", help="validate the configuration and exit")
     options = parser.parse_args(arguments)
 
     def log_escaped(priority: int, text: str) -> None:
@@ -153,7 +141,7 @@ def main(
         settings = config.load(options.config)
     except HaError as error:
         log_escaped(ERROR, str(error))
-        return WRONG_CONFIG
+        return EXIT_CONFIG
     if options.check:
         return 0
     with signals.as_exit():

@@ -110,13 +110,13 @@ Log = Callable[[str], None]
 def run(
     request: Request,
     *,
-    say: Log = lambda line: None,
+    log: Log = lambda line: None,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> dict[str, Any]:
     """Run the check and return the report; docs/consistency.md describes its structure.
 
-    :param say: receives progress messages.
+    :param log: receives progress messages.
     :raises HaError: nothing could be compared: ``unknown_mode``, ``window_too_short``, ``admin_login_needed``,
         ``unknown_member``, ``primary_unknown``, ``primary_silent``, ``nothing_to_compare``, ``already_running``,
         ``state_unwritable``.
@@ -147,7 +147,7 @@ def run(
         within = request.connect_timeout
         pool = Members(request.members, request.login, connect_within=within, logs=False, logins=request.logins)
         with closing(pool):
-            return _Run(request, pool, say, clock, sleep).run()
+            return _Run(request, pool, log, clock, sleep).run()
 
 
 class _Run:

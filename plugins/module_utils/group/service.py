@@ -8,9 +8,7 @@ and never restarts the group without reading every member.
 
 from __future__ import annotations
 
-import argparse
 import random
-import sys
 import time
 from typing import Optional, Sequence
 
@@ -18,12 +16,13 @@ from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, read_priva
 from ..errors import HaError
 from ..server.session import Login
 from ..server.state import Member
+from ..service_log import log_plain
+from ..service_runner import EXIT_CONFIG, argument_parser
 from . import read
 from .desired_state import RECOVERED, DesiredState
 from .effects import ExecutionOptions
 from .run import Cluster, converge
 
-EXIT_CONFIG = 78
 _MIN_PAUSE, _MAX_PAUSE = 1.0, 15.0
 """The initial and the maximum number of seconds between two attempts."""
 _KEYS = {"members": list, **dict.fromkeys(("cluster", "name", "user", "password", "recovery_password", "ca"), str)}
@@ -46,8 +45,7 @@ def attempt(cluster: Cluster, name: str, options: ExecutionOptions) -> Optional[
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Rejoin this host's MySQL server to its InnoDB Cluster.")
-    parser.add_argument("--config", required=True)
+    parser = argument_parser(None, "Rejoin this host's MySQL server to its InnoDB Cluster.")
     path = parser.parse_args(arguments).config
     how = "Run the playbook lossless.mysql_ha.innodb_cluster: it writes this file."
     pause, last = _MIN_PAUSE, ""
@@ -57,7 +55,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             values = document.fields(document.data, (), _KEYS, {})
             members = [Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL)]
         except HaError as error:
-            sys.stderr.write(f"{error}\n")
+            log_plain(str(error))
             return EXIT_CONFIG
         login = Login(values["user"], values["password"], ca=values["ca"])
         cluster = Cluster(values["cluster"], members, login, lock_wait=0)
@@ -65,7 +63,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         if message is None:
             return 0
         if message != last:
-            sys.stderr.write(f"{message}\n")
+            log_plain(message)
         pause, last = min(pause * 1.5, _MAX_PAUSE) if message == last else _MIN_PAUSE, message
         # Add jitter, so that hosts that booted together do not retry in step.
         time.sleep(pause * random.uniform(0.5, 1.0))

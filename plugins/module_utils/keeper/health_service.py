@@ -14,6 +14,7 @@ from typing import Optional, Sequence
 
 from .. import http_service
 from ..errors import HaError
+from ..service_log import ERROR, log
 from . import health_routes, status
 
 THREADS = 64
@@ -41,9 +42,7 @@ def listen(listeners: http_service.Listeners, address: str, port: int, status_fi
         values = status.read(status_file)
         return health_routes.answer(request, values, status.clock())
 
-    site = http_service.Site(
-        answer, status.Journal().log, "the health check service", THREADS, read_s=READ_TIMEOUT, evict_slow=True
-    )
+    site = http_service.Site(answer, log, "the health check service", THREADS, read_s=READ_TIMEOUT, evict_slow=True)
     return listeners.listen(address, port, site)
 
 
@@ -56,7 +55,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         listen(http_service.Listeners(), options.address, options.port, options.status_file)
     except HaError as error:
-        status.Journal().log(status.ERROR, str(error))
+        log(ERROR, str(error))
         return 1
     systemd = status.Systemd(os.environ)
     systemd.notify("READY=1")

@@ -17,7 +17,7 @@ import subprocess
 import threading
 from typing import Any, Callable, Mapping, Optional
 
-from . import status
+from ..service_log import ERROR, INFO, WARNING
 from .heartbeat import Clock, SharedState
 
 FIRST_RETRY, LAST_RETRY = 1.0, 10.0
@@ -113,9 +113,9 @@ class HookRunner(SharedState):
             self._failures, self._successes = (self._failures + 1, 0) if error else (0, self._successes + 1)
             wait = pause(self._hook, self._failures, self._successes)
         if changed and error:
-            self._log(status.ERROR, f"hook of term {term} failed: {error}; it is retried until it succeeds")
+            self._log(ERROR, f"hook of term {term} failed: {error}; it is retried until it succeeds")
         elif changed:
-            self._log(status.INFO, f"hook of term {term} succeeded")
+            self._log(INFO, f"hook of term {term} succeeded")
         return wait
 
     def _execute(self, term: int, generation: int) -> str:
@@ -136,7 +136,7 @@ class HookRunner(SharedState):
             # WNOWAIT keeps the process id reserved until its group has been killed.
             while not os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT):
                 if not self._leased(generation):
-                    self._log(status.WARNING, f"hook of term {term} killed: the lease has ended")
+                    self._log(WARNING, f"hook of term {term} killed: the lease has ended")
                     return "the lease ended while it ran"
                 if self._clock() >= deadline:
                     return f"it did not end within {self._hook.timeout:g} s (vip_hook_timeout)"

@@ -12,7 +12,8 @@ import math
 from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
-from . import fence_plan, lease, status
+from ..service_log import ERROR, INFO, WARNING
+from . import fence_plan, lease
 from .address import Vip
 from .fencing import FencingState
 from .heartbeat import LocalState
@@ -145,7 +146,7 @@ class Loop:
         """Remove any VIP left from an earlier run, because no known lease covers it."""
         for watched in self.watched:
             if self._env.kernel.absent(watched.vip):
-                self._env.log(status.WARNING, f"{watched.vip} was on {watched.vip.interface} at start: removed")
+                self._env.log(WARNING, f"{watched.vip} was on {watched.vip.interface} at start: removed")
 
     def step(self) -> float:
         """Decide and act once. Return the time of the next step."""
@@ -223,15 +224,15 @@ class Loop:
             return
         self._decided_at, self._status_changed = self._env.wall(), True
         if decision.code == "contradiction":
-            self._env.log(status.ERROR, decision.text)
+            self._env.log(ERROR, decision.text)
         elif decision.action == fence_plan.FENCE:
-            self._env.log(status.ERROR, f"fencing the local server (offline_mode, super_read_only): {decision.text}")
+            self._env.log(ERROR, f"fencing the local server (offline_mode, super_read_only): {decision.text}")
         elif decision.action == fence_plan.END_SESSIONS:
-            self._env.log(status.WARNING, f"ending application sessions: {decision.text}")
+            self._env.log(WARNING, f"ending application sessions: {decision.text}")
         elif before.action in (fence_plan.FENCE, fence_plan.END_SESSIONS):
             ended = f" ({done.ended} sessions were ended)" if done.ended else ""
             what = "no longer ending sessions" if decision.action == fence_plan.NOTHING else "polling the peers"
-            self._env.log(status.INFO, f"{what}{ended}: {decision.text}")
+            self._env.log(INFO, f"{what}{ended}: {decision.text}")
 
     def _listen(self, watched: ManagedVip, now: float) -> None:
         """Send the probes and announcements that are due, and record other hosts that claim the VIP."""
@@ -264,9 +265,7 @@ class Loop:
         mac = claims[-1]
         if watched.state.held:
             if watched.state.rival != mac or self._conflict_expired(watched, now):
-                self._env.log(
-                    status.WARNING, f"{watched.vip}: {mac} announces the VIP while this host holds it (conflict)"
-                )
+                self._env.log(WARNING, f"{watched.vip}: {mac} announces the VIP while this host holds it (conflict)")
             watched.update(rival_at=now, rival=mac)
             self._status_changed = True
         elif watched.state.probe is not None and not watched.state.probe.other_mac:
@@ -347,7 +346,7 @@ class Loop:
         self._changed(watched, decision)
         # Announce before logging, because clients are waiting for it.
         self._listen(watched, now)
-        self._env.log(status.INFO, f"{watched.vip} taken on {watched.vip.interface}: {decision.text}")
+        self._env.log(INFO, f"{watched.vip} taken on {watched.vip.interface}: {decision.text}")
 
     def _on_removed(self, watched: ManagedVip) -> None:
         decision = lease.Decision(
@@ -358,7 +357,7 @@ class Loop:
         watched.update(held=False, probe=None, rival_at=None, rival="", conflict_since=None)
         watched.since = self._env.wall()
         self._changed(watched, decision)
-        self._env.log(status.WARNING, f"{watched.vip} is missing: {decision.text}; taking it again")
+        self._env.log(WARNING, f"{watched.vip} is missing: {decision.text}; taking it again")
 
     def _release(self, watched: ManagedVip, decision: lease.Decision) -> None:
         try:
@@ -373,7 +372,7 @@ class Loop:
         watched.since = self._env.wall()
         self._changed(watched, decision)
         self._env.log(
-            status.INFO if decision.code == "stopping" else status.WARNING,
+            INFO if decision.code == "stopping" else WARNING,
             f"{watched.vip} released on {watched.vip.interface}: {decision.text}",
         )
 
@@ -383,7 +382,7 @@ class Loop:
 
     def _report(self, watched: ManagedVip, error: HaError) -> None:
         if watched.error != error.message:
-            self._env.log(status.ERROR, f"{watched.vip}: {error}")
+            self._env.log(ERROR, f"{watched.vip}: {error}")
             self._status_changed = True
         watched.error = error.message
 
@@ -394,7 +393,7 @@ class Loop:
     def _log_conflict(self, watched: ManagedVip, decision: lease.Decision) -> None:
         """Log the MAC address of another host that has the VIP: when it first answers, and when it stays too long."""
         if decision.code in ("stranger", "stranger_stays") and decision.code != watched.changed_because:
-            self._env.log(status.WARNING, f"{watched.vip} not taken: {decision.text}")
+            self._env.log(WARNING, f"{watched.vip} not taken: {decision.text}")
             self._changed(watched, decision)
 
     def _conflict_expired(self, watched: ManagedVip, now: float) -> bool:
@@ -412,11 +411,11 @@ class Loop:
             # Acquiring and releasing a VIP are logged separately.
             logged = any(watched.changed_because == claim.code for watched in self.watched)
             if not logged and claim.standing != lease.ENTITLED:
-                self._env.log(status.INFO, f"{claim.standing}: {claim.text}")
+                self._env.log(INFO, f"{claim.standing}: {claim.text}")
             self._standing, self._status_changed = standing, True
         for text in trouble:
             if text not in self._trouble:
-                self._env.log(status.WARNING, text)
+                self._env.log(WARNING, text)
                 self._status_changed = True
         self._trouble = trouble
         # The health checks answer from the status file, so each renewal and each sample has to be in it.

@@ -7,7 +7,8 @@ import math
 from typing import Any, Callable, Protocol
 
 from ..errors import HaError
-from . import lease, status
+from ..service_log import ERROR, INFO, WARNING
+from . import lease
 from .port_rules import WritePort
 
 RETRY_AFTER = 0.5
@@ -79,7 +80,7 @@ class PortLease:
         try:
             self._firewall.reset_connections()
         except HaError as error:
-            self._log(status.WARNING, f"{self._firewall.port}: idle connections were not reset: {error}")
+            self._log(WARNING, f"{self._firewall.port}: idle connections were not reset: {error}")
 
     def _prepare(self) -> None:
         """Close what an earlier keeper left open. On a replica this also shows that the port could be opened."""
@@ -99,13 +100,13 @@ class PortLease:
         self._state = lease.AddressState(held=True, renewed_from=evidence_at)
         self._error = ""
         if not was_open:
-            self._changed(decision, status.INFO, "opened")
+            self._changed(decision, INFO, "opened")
 
     def _close(self, decision: lease.Decision) -> None:
         self._firewall.close()
         self._state = lease.AddressState()
         self._reset_due, self._error = True, ""
-        self._changed(decision, status.INFO if decision.code == "stopping" else status.WARNING, "closed")
+        self._changed(decision, INFO if decision.code == "stopping" else WARNING, "closed")
 
     def _changed(self, decision: lease.Decision, priority: int, what: str) -> None:
         self._since, self._reason = self._wall(), decision
@@ -113,7 +114,7 @@ class PortLease:
 
     def _report(self, error: HaError) -> None:
         if error.message != self._error:
-            self._log(status.ERROR, f"{self._firewall.port}: {error}")
+            self._log(ERROR, f"{self._firewall.port}: {error}")
         self._error = error.message
 
     def status(self, now: float) -> dict[str, Any]:

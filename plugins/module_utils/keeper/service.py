@@ -7,7 +7,6 @@ the service has ended, however it ended. Without either it runs until SIGTERM.
 
 from __future__ import annotations
 
-import argparse
 import functools
 import os
 import selectors
@@ -19,6 +18,8 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from ..errors import HaError, combine_errors
 from ..server.session import Session
 from ..server.state import Member
+from ..service_log import ERROR, INFO, WARNING, log
+from ..service_runner import CHECK_HELP, STOP_SIGNALS, argument_parser, exit_code
 from . import (
     address,
     config,
@@ -40,16 +41,12 @@ from .replica import ReplicaMonitor
 from .restart import Restart
 from .status import clock
 
-EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h. The unit does not restart the keeper after it, because it would fail again."""
-
 
 class Kernel:
     """This host's VIPs. Connections to a VIP that is not here are reset rather than dropped (see ``resets``)."""
 
-    def __init__(self, selector: selectors.BaseSelector, log: Callable[[int, str], None]) -> None:
+    def __init__(self, selector: selectors.BaseSelector) -> None:
         self._selector = selector
-        self._log = log
         self._reset_sockets: dict[Vip, resets.ResetSocket] = {}
 
     def present(self, vip: Vip, lifetime: int) -> None:
@@ -76,7 +73,7 @@ class Kernel:
             reset_socket = resets.ResetSocket(vip.interface, vip.address)
         except HaError as error:
             # Best effort: without resets, clients wait for their timeouts.
-            self._log(status.WARNING, f"{vip}: cannot reset clients that still send to this host: {error.message}")
+            log(WARNING, f"{vip}: cannot reset clients that still send to this host: {error.message}")
             return
         self._reset_sockets[vip] = reset_socket
         self._selector.register(reset_socket, selectors.EVENT_READ, reset_socket)
@@ -166,7 +163,7 @@ class Waker:
             return
 
     def catch_signals(self) -> None:
-        for number in (signal.SIGTERM, signal.SIGINT):
+        for number in STOP_SIGNALS:
             signal.signal(number, self._on_signal)
         signal.set_wakeup_fd(self._writer.fileno(), warn_on_full_buffer=False)
 
@@ -178,24 +175,23 @@ def run(settings: config.Config) -> None:
     """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
     selector = selectors.DefaultSelector()
     alarm = Waker(selector)
-    journal = status.Journal()
     systemd = status.Systemd(os.environ)
     links: dict[Vip, loop.Link] = {
         vip: NoLink() if vip.routed else LazyLink(vip, selector) for vip in settings.addresses
     }
     local_state = heartbeat.LocalState(alarm.ring)
-    kernel = Kernel(selector, journal.log)
+    kernel = Kernel(selector)
     env = loop.Environment(
         clock=clock,
         wall=time.time,
         kernel=kernel,
         link=links.__getitem__,
         publish=lambda values: status.write(settings.status_file, values),
-        log=journal.log,
+        log=log,
     )
     fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
     quorum = replica_poller.QuorumState(alarm.ring)
-    routing = _routing(settings, local_state, journal)
+    routing = _routing(settings, local_state)
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
     alarm.catch_signals()
@@ -221,11 +217,11 @@ def run(settings: config.Config) -> None:
     beater.start()
     _start_polling_replicas(settings, quorum)
     if fencing_state is not None:
-        _start_fencing(settings, fencing_state, journal)
+        _start_fencing(settings, fencing_state)
     for worker in (routing.hook, routing.replica, routing.self_check):
         if worker is not None:
             worker.start()
-    journal.log(status.INFO, _describe(settings))
+    log(INFO, _describe(settings))
     systemd.notify("READY=1")
     alive_at = clock()
     try:
@@ -239,7 +235,7 @@ def run(settings: config.Config) -> None:
                 if isinstance(key.data, resets.ResetSocket):
                     kernel.answer(key.data)
             alarm.quiet()
-        journal.log(status.INFO, f"{alarm.asked_to_stop}: stopping and releasing the lease")
+        log(INFO, f"{alarm.asked_to_stop}: stopping and releasing the lease")
         systemd.notify("STOPPING=1")
     finally:
         local_state.stop()
@@ -264,7 +260,7 @@ def _describe(settings: config.Config) -> str:
     return "; ".join(parts)
 
 
-def _routing(settings: config.Config, local_state: heartbeat.LocalState, journal: status.Journal) -> loop.Routing:
+def _routing(settings: config.Config, local_state: heartbeat.LocalState) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
     if port is not None:
@@ -277,17 +273,17 @@ def _routing(settings: config.Config, local_state: heartbeat.LocalState, journal
         )
     local = _opener(settings, timeout, heartbeat.SETTINGS)
     return loop.Routing(
-        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, journal.log) if port else None,
-        hook=HookRunner(settings.hook, clock, journal.log) if settings.hook else None,
+        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, log) if port else None,
+        hook=HookRunner(settings.hook, clock, log) if settings.hook else None,
         replica=ReplicaMonitor(local_state, local, clock) if settings.health_port else None,
         self_check=self_check.SelfCheck(local_state, local, clock, tests),
     )
 
 
-def release(settings: config.Config, journal: status.Journal) -> None:
+def release(settings: config.Config) -> None:
     """Close the write port and remove the VIPs, for a keeper that was killed. Try every step."""
     errors = []
-    steps: list[Callable[[], None]] = [functools.partial(_remove_vip, vip, journal) for vip in settings.addresses]
+    steps: list[Callable[[], None]] = [functools.partial(_remove_vip, vip) for vip in settings.addresses]
     if settings.write_port is not None:
         port = write_port.Nftables(settings.write_port)
         steps = [port.close, *steps, port.reset_connections]
@@ -300,10 +296,10 @@ def release(settings: config.Config, journal: status.Journal) -> None:
         raise combine_errors(errors)
 
 
-def _remove_vip(vip: Vip, journal: status.Journal) -> None:
+def _remove_vip(vip: Vip) -> None:
     # The interface of a routed VIP does not exist before the keeper's first start.
     if any(link.name == vip.interface for link in address.links()) and address.absent(vip):
-        journal.log(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
+        log(WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
 def _start_polling_replicas(settings: config.Config, quorum: replica_poller.QuorumState) -> None:
@@ -319,10 +315,10 @@ def _start_polling_replicas(settings: config.Config, quorum: replica_poller.Quor
     replica_poller.LocalReader(quorum, opener, connect, clock).start()
 
 
-def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState, journal: status.Journal) -> None:
+def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState) -> None:
     deadline = settings.statement_deadline
     opener = _opener(settings, deadline, fencing.SETTINGS)
-    restart = Restart(settings.restart_unit, functools.partial(journal.log, status.WARNING))
+    restart = Restart(settings.restart_unit, functools.partial(log, WARNING))
     fencing.Fencer(fencing_state, opener, clock, settings.spared, deadline=deadline, restart=restart).start()
     fencing.PeerPoller(fencing_state, lambda: settings.peer_login, clock, deadline=deadline).start()
 
@@ -333,24 +329,22 @@ def _opener(settings: config.Config, within: float, variables: Mapping[str, Any]
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(
-        prog="keeper", description="Keep the lease, the VIPs and the write port with the MySQL primary."
+    parser = argument_parser(
+        "keeper", "Keep the lease, the VIPs and the write port with the MySQL primary.", config_path=config.PATH
     )
-    parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     action = parser.add_mutually_exclusive_group()
-    action.add_argument("--check", action="store_true", help="only check the configuration")
+    action.add_argument("--check", action="store_true", help=CHECK_HELP)
     action.add_argument("--release", action="store_true", help="remove the VIPs, close the write port, and exit")
     options = parser.parse_args(arguments)
-    journal = status.Journal()
     try:
         settings = config.load(options.config)
         if options.release:
-            release(settings, journal)
+            release(settings)
         elif not options.check:
             run(settings)
     except HaError as error:
-        journal.log(status.ERROR, str(error))
-        return EXIT_CONFIG if error.code.startswith("config_") else 1
+        log(ERROR, str(error))
+        return exit_code(error)
     return 0
 
 

@@ -1,36 +1,21 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The keeper's outputs: its status file, its lines in the systemd journal, and systemd notifications."""
+"""The keeper's outputs: its status file and systemd notifications."""
 
 from __future__ import annotations
 
 import json
 import os
 import socket
-import sys
 import time
 from pathlib import Path
-from typing import Any, Mapping, Optional, TextIO
+from typing import Any, Mapping, Optional
 
 PATH = "/run/lossless-mysql-ha/keeper.json"
-
-INFO, WARNING, ERROR = 6, 4, 3
-"""Syslog priorities. journald reads them from a line prefix such as ``<6>``."""
 
 
 def clock() -> float:
     """Return the seconds since boot, including suspend, so that a lease also expires while its host is suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
-
-
-class Journal:
-    """Writes one line to the systemd journal for each event."""
-
-    def __init__(self, out: Optional[TextIO] = None) -> None:
-        self._out = out or sys.stderr
-
-    def log(self, priority: int, text: str) -> None:
-        self._out.write(f"<{priority}>{text}\n")
-        self._out.flush()
 
 
 def write(path: str, values: Mapping[str, Any]) -> None:

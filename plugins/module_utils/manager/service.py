@@ -7,24 +7,21 @@ or when it changes. An invalid file is logged, and the old settings stay in effe
 
 from __future__ import annotations
 
-import argparse
 import os
 import resource
 import signal
-import sys
 import threading
 from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
+from ..service_log import ERROR, INFO, log
+from ..service_runner import argument_parser, exit_code, on_stop_signal
 from . import config
 from .api import Api
 from .config import Config
 from .history import History
 from .ui import http
-from .watch import ERROR, INFO, Log, Manager
-
-EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h. The unit does not restart on it, because the manager would fail again."""
+from .watch import Log, Manager
 
 CONFIG_CHECK_INTERVAL = 2.0
 """Seconds between two checks of the configuration file."""
@@ -45,12 +42,6 @@ Serve = Callable[[Api, Config, Log], HttpService]
 
 # Settings that are read only at startup.
 _FIXED = ("listen_address", "listen_port", "listen_socket", "token", "state_directory", "recoveries_at_once")
-
-
-def log(priority: int, text: str) -> None:
-    """Log one line to the systemd journal. journald reads the priority from the ``<6>`` prefix."""
-    sys.stderr.write(f"<{priority}>{text}\n")
-    sys.stderr.flush()
 
 
 class Reloader:
@@ -124,14 +115,10 @@ def run(path: str, settings: Config, serve: Serve) -> None:
         manager = Manager(settings, history, log)
         reloader = Reloader(path, settings, manager, log)
 
-        def on_stop(_number: int, _frame: Any) -> None:
-            manager.stop()
-
         def on_reload(_number: int, _frame: Any) -> None:
             reloader.request_reload()
 
-        for number in (signal.SIGTERM, signal.SIGINT):
-            signal.signal(number, on_stop)
+        on_stop_signal(manager.stop)
         signal.signal(signal.SIGHUP, on_reload)
         served: Optional[HttpService] = None
         try:
@@ -170,11 +157,9 @@ def _raise_open_file_limit() -> None:
 
 
 def main(arguments: Optional[Sequence[str]] = None, serve: Serve = start_http) -> int:
-    parser = argparse.ArgumentParser(
-        prog="mysql-ha-manager", description="Monitor MySQL clusters and fail over automatically."
+    parser = argument_parser(
+        "mysql-ha-manager", "Monitor MySQL clusters and fail over automatically.", config_path=config.PATH, check=True
     )
-    parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
-    parser.add_argument("--check", action="store_true", help="only check the configuration")
     options = parser.parse_args(arguments)
     try:
         settings = config.load(options.config)
@@ -182,7 +167,7 @@ def main(arguments: Optional[Sequence[str]] = None, serve: Serve = start_http) -
             run(options.config, settings, serve)
     except HaError as error:
         log(ERROR, str(error))
-        return EXIT_CONFIG if error.code.startswith("config_") else 1
+        return exit_code(error)
     return 0
 
 

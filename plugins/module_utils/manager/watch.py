@@ -25,6 +25,7 @@ from ..errors import HaError
 from ..failover.interrupted import InterruptedRuns
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
+from ..service_log import ERROR, INFO, WARNING
 from ..topology.observe import Members
 from . import auto_repair, policy, readiness, verdict
 from .backups import Backups
@@ -42,9 +43,6 @@ from .verdict import ClusterState, Tick, Verdict
 from .view import View
 
 VERSION = "0.1.0"
-
-INFO, WARNING, ERROR = 6, 4, 3
-"""Syslog priorities."""
 
 Log = Callable[[int, str], None]
 

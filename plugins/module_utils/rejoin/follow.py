@@ -19,11 +19,9 @@ candidate.
 
 from __future__ import annotations
 
-import argparse
 import dataclasses
 import os
 import socket
-import sys
 import time
 from typing import Callable, Optional, Sequence
 
@@ -36,6 +34,8 @@ from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState
+from ..service_log import stdout_log
+from ..service_runner import EXIT_CONFIG, argument_parser
 from ..topology.observe import Members
 from . import config, errant, peers, record, reopen
 from .announce import announce, build_row
@@ -300,9 +300,13 @@ def _executed(session: Session) -> GtidSet:
     return GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=STATEMENT_WITHIN)["gtids"]))
 
 
+_log = stdout_log("rejoin")
+
+
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Resume replication from the primary after mysqld has started.")
-    parser.add_argument("--config", default=config.PATH)
+    parser = argument_parser(
+        None, "Resume replication from the primary after mysqld has started.", config_path=config.PATH
+    )
     options = parser.parse_args(arguments)
     if not os.path.exists(options.config):
         _log(f"{options.config} does not exist: nothing to do")
@@ -311,7 +315,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         loaded = config.load(options.config)
     except HaError as error:
         _log(str(error))
-        return 78
+        return EXIT_CONFIG
     service = RejoinService(loaded, _log, now=time.time, host=socket.gethostname())
     try:
         return service.run()
@@ -320,11 +324,6 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return EXIT_AGAIN
     finally:
         service.close()
-
-
-def _log(line: str) -> None:
-    sys.stdout.write(f"lossless-mysql-ha rejoin: {line}\n")
-    sys.stdout.flush()
 
 
 if __name__ == "__main__":

@@ -24,7 +24,6 @@ journal.
 
 from __future__ import annotations
 
-import argparse
 import functools
 import os
 import socket
@@ -38,6 +37,8 @@ from ..fault_points import reach
 from ..refusal import Refusal
 from ..server import socket_lock
 from ..server.state import PENDING, Member, Observation
+from ..service_log import stdout_log
+from ..service_runner import argument_parser
 from ..topology.observe import Members
 from . import announce as rejoin_table
 from . import config, disk_space, peers, record, rewind, stopped_server
@@ -138,10 +139,13 @@ def _execute_plan(
         log(f"{result.file} truncated at {result.offset}: crash recovery will roll them back; starting mysqld")
 
 
+_log = stdout_log("restart gate")
+
+
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Pre-start check: decide what mysqld's crash recovery may commit.")
-    parser.add_argument("--config", default=config.PATH)
-    parser.add_argument("--check", action="store_true", help="only validate the configuration file")
+    parser = argument_parser(
+        None, "Pre-start check: decide what mysqld's crash recovery may commit.", config_path=config.PATH, check=True
+    )
     options = parser.parse_args(arguments)
     if options.check:
         return _check(options.config)
@@ -173,11 +177,6 @@ def _check(path: str) -> int:
         sys.stderr.write(f"{error}\n")
         return 1
     return 0
-
-
-def _log(line: str) -> None:
-    sys.stdout.write(f"lossless-mysql-ha restart gate: {line}\n")
-    sys.stdout.flush()
 
 
 if __name__ == "__main__":

@@ -28,11 +28,11 @@ import argparse
 import dataclasses
 import os
 import signal
-import sys
 import time
 from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
+from ..service_log import stdout_log
 from . import client_sessions
 from .dialect import SUPER_READ_ONLY
 from .session import Login, Session
@@ -211,6 +211,9 @@ def _disconnect_replicas(server: Server, log: Callable[[str], None]) -> None:
         log(f"cannot enable offline_mode, so replicas stay connected until the shutdown ends: {error.message}")
 
 
+_log = stdout_log("stop guard")
+
+
 def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser = argparse.ArgumentParser(description="Prevent a mysqld shutdown from confirming unacknowledged commits.")
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
@@ -225,11 +228,6 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     server = Server(Login(args.user, unix_socket=args.socket), int(args.pid))
     guard(server, GuardTimeouts(args.patience, args.budget), _log)
     return 0
-
-
-def _log(line: str) -> None:
-    sys.stdout.write(f"lossless-mysql-ha stop guard: {line}\n")
-    sys.stdout.flush()
 
 
 if __name__ == "__main__":

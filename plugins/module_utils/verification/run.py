@@ -292,7 +292,7 @@ class _Run:
                 now=time.time(),
                 logins={COPY: RestoredCopy(request.into).login()},
             ),
-            say=self._on_progress,
+            log=self._on_progress,
         )
         self._end_phase("comparing")
         return found

@@ -12,11 +12,9 @@ Exit codes:
 
 from __future__ import annotations
 
-import argparse
 import dataclasses
 import json
 import os
-import sys
 import time
 import urllib.parse
 from typing import Any, Callable, Mapping, Optional, Sequence
@@ -25,10 +23,11 @@ from .. import durable_file
 from ..consistency import signals
 from ..consistency.report import files, formatting
 from ..errors import HaError
+from ..service_log import log_escaped
+from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser
 from . import config, page, run
 
-NOT_PROVEN, COULD_NOT_RUN, WRONG_CONFIG = 1, 75, 78
-"""EX_TEMPFAIL and EX_CONFIG of sysexits.h."""
+NOT_PROVEN = 1
 NEXT = "next"
 REPORT = "restore"
 """Suffix of the report file names, after the cluster name."""
@@ -50,7 +49,7 @@ def work(settings: config.Config, log: Logger) -> int:
         log(f"report: {write(outcome.report, settings.place, compared)}")
     except HaError as error:
         log(str(error))
-        return COULD_NOT_RUN
+        return EXIT_TEMPFAIL
     return 0 if outcome.passed else NOT_PROVEN
 
 
@@ -92,23 +91,20 @@ def _rate_limited(log: Logger) -> Logger:
 
 
 def _log(text: str) -> None:
-    sys.stderr.write(formatting.one_line(text) + "\n")
-    sys.stderr.flush()
+    log_escaped(formatting.one_line(text))
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(
-        prog="mysql-ha-verify", description="Restore a backup and compare it with the primary."
+    parser = argument_parser(
+        "mysql-ha-verify", "Restore a backup and compare it with the primary.", config_path=config.PATH, check=True
     )
-    parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
-    parser.add_argument("--check", action="store_true", help="only check the configuration")
     parser.add_argument("--backup", default=NEXT, help=f"name of the backup (default {NEXT}: the next in rotation)")
     options = parser.parse_args(arguments)
     try:
         settings = config.load(options.config)
     except HaError as error:
         _log(str(error))
-        return WRONG_CONFIG
+        return EXIT_CONFIG
     if options.check:
         return 0
     request = dataclasses.replace(settings.request, backup="" if options.backup == NEXT else options.backup)

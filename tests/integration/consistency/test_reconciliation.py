@@ -423,7 +423,7 @@ def test_snapshot_does_not_block_ddl(pair: CheckedPair) -> None:
                 pair.primary.sql("SET SESSION lock_wait_timeout = 2", f"ALTER TABLE run.{table} ADD COLUMN more INT")
             pair.caught_up()
 
-    report = run.run(pair.request(modes=("snapshot",)), say=log)
+    report = run.run(pair.request(modes=("snapshot",)), log=log)
     assert altered == ["account", "types"]
     assert verdicts(report) == {**PASSED, "types": ("unstable", "definition_changed")}
     pair.primary.sql(*(f"ALTER TABLE run.{table} DROP COLUMN more" for table in altered))
@@ -454,7 +454,7 @@ def test_tables_replaced_during_snapshot_get_no_row_verdict(pair: CheckedPair) -
             )
             pair.caught_up()
 
-    report = run.run(pair.request(modes=("snapshot",)), say=log)
+    report = run.run(pair.request(modes=("snapshot",)), log=log)
     found = verdicts(report)
     changed = ("unstable", "definition_changed")
     assert (

@@ -18,6 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repositor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.schedule import Failed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.service_runner import EXIT_CONFIG
 
 BEGAN = [schedule.began("clone", at) for at in (100, 200, 300, 400)]
 TAKEN = schedule.ended(150, "20260101T000000Z-clone")
@@ -136,6 +137,6 @@ def test_dry_run_prints_plan(
 def test_invalid_configuration_takes_no_backup(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], changes: dict[str, Any], line: str
 ) -> None:
-    assert service.main(["--config", settings(tmp_path, **changes)]) == service.EXIT_CONFIG
+    assert service.main(["--config", settings(tmp_path, **changes)]) == EXIT_CONFIG
     said = capsys.readouterr().err
     assert line in said and "canary" not in said and not (tmp_path / "r").exists()

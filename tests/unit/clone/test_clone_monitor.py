@@ -63,28 +63,28 @@ class ScriptedRecipient:
     """A scripted recipient: one status per poll, the last one forever. ``alive``: the clone's thread exists."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *says: Any, alive: bool = True) -> None:
-        self.says = list(says)
+        self.responses = list(says)
         self.now = 0.0
         self.session = Session()
         self.lines: list[str] = []
         monkeypatch.setattr(clone.time, "monotonic", lambda: self.now)
         monkeypatch.setattr(clone.time, "time", lambda: 1e9 + self.now)
         monkeypatch.setattr(clone.time, "sleep", self.sleep)
-        monkeypatch.setattr(clone, "read_progress", lambda session, within: self.say())
+        monkeypatch.setattr(clone, "read_progress", lambda session, within: self.next_response())
         monkeypatch.setattr(clone, "is_alive", lambda session, seen, within: alive)
 
     def sleep(self, seconds: float) -> None:
         self.now += seconds
 
-    def say(self) -> Any:
-        found = self.says[0] if len(self.says) == 1 else self.says.pop(0)
+    def next_response(self) -> Any:
+        found = self.responses[0] if len(self.responses) == 1 else self.responses.pop(0)
         if isinstance(found, Exception):
             raise found
         return found
 
     def connect(self) -> Any:
-        if isinstance(self.says[0], ConnectFailed):
-            self.say()
+        if isinstance(self.responses[0], ConnectFailed):
+            self.next_response()
         return self.session
 
     def follow(self, **options: Any) -> Any:

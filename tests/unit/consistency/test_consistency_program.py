@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import service_log
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import config, program
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.run import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.service_runner import EXIT_CONFIG, EXIT_TEMPFAIL
 
 from . import reports
 from .test_consistency_config import SECRET, settings
@@ -84,8 +86,8 @@ def test_sigterm_runs_cleanup(run: Run) -> None:
 def test_pass_exits_0_and_logs_one_info_line(run: Run) -> None:
     assert run(reports.passing()) == 0
     assert run.messages == [
-        (program.INFO, "ledger: All compared data is identical on db1, db2 and db3."),
-        (program.INFO, f"report: {run.page}"),
+        (service_log.INFO, "ledger: All compared data is identical on db1, db2 and db3."),
+        (service_log.INFO, f"report: {run.page}"),
     ]
     assert run.page.exists() and "passed{" in run.metrics
 
@@ -102,14 +104,14 @@ def test_pass_exits_0_and_logs_one_info_line(run: Run) -> None:
 )
 def test_other_verdicts_exit_1_and_write_a_report(run: Run, report: dict[str, Any]) -> None:
     assert run(report) == program.NO_PASS
-    assert run.page.exists() and run.messages[0][0] < program.INFO
+    assert run.page.exists() and run.messages[0][0] < service_log.INFO
 
 
 def test_each_finding_is_logged_with_its_priority(run: Run) -> None:
     run(reports.rich())
     messages = {text.split(" ")[0]: priority for priority, text in run.messages}
-    assert messages["different:"] == messages["schema_differs:"] == program.ERROR
-    assert messages["lagging:"] == messages["unstable:"] == messages["skipped:"] == program.WARNING
+    assert messages["different:"] == messages["schema_differs:"] == service_log.ERROR
+    assert messages["lagging:"] == messages["unstable:"] == messages["skipped:"] == service_log.WARNING
     assert len(run.messages) == 15
 
 
@@ -123,27 +125,27 @@ def test_names_cannot_inject_log_lines(run: Run) -> None:
 @pytest.mark.parametrize(
     ("code", "ended"),
     [
-        ("connect_refused", program.COULD_NOT_RUN),
-        ("topology_no_answer", program.COULD_NOT_RUN),
-        ("unknown_member", program.WRONG_CONFIG),
-        ("state_unwritable", program.COULD_NOT_RUN),
-        ("assertion_invalid", program.WRONG_CONFIG),
-        ("config_invalid", program.WRONG_CONFIG),
+        ("connect_refused", EXIT_TEMPFAIL),
+        ("topology_no_answer", EXIT_TEMPFAIL),
+        ("unknown_member", EXIT_CONFIG),
+        ("state_unwritable", EXIT_TEMPFAIL),
+        ("assertion_invalid", EXIT_CONFIG),
+        ("config_invalid", EXIT_CONFIG),
     ],
 )
 def test_failed_run_replaces_previous_verdict_in_metrics(run: Run, code: str, ended: int) -> None:
     assert run(reports.passing()) == 0
     assert run(HaError(code, "it does not work", next_step="Fix it.")) == ended
-    assert run.messages[-1] == (program.ERROR, f"it does not work [{code}] Next: Fix it.")
+    assert run.messages[-1] == (service_log.ERROR, f"it does not work [{code}] Next: Fix it.")
     assert f'code="{code}"' in run.metrics and "table_passed" not in run.metrics
 
 
 def test_unwritable_report_does_not_exit_0(run: Run) -> None:
     (run.path / "reports").write_text("in the way")
-    assert run(reports.passing()) == program.COULD_NOT_RUN
+    assert run(reports.passing()) == EXIT_TEMPFAIL
     assert run(reports.rich()) == program.NO_PASS
     assert "report_unwritable" in run.messages[-1][1]
-    assert run(HaError("connect_refused", "no")) == program.COULD_NOT_RUN
+    assert run(HaError("connect_refused", "no")) == EXIT_TEMPFAIL
 
 
 def test_metrics_are_written_even_if_report_is_unwritable(run: Run) -> None:
@@ -152,19 +154,19 @@ def test_metrics_are_written_even_if_report_is_unwritable(run: Run) -> None:
     (run.path / "reports").write_text("in the way")
     for answer, ended, found in (
         (reports.rich(), program.NO_PASS, 'verdict="different"} 1\n'),
-        (HaError("connect_refused", "no"), program.COULD_NOT_RUN, 'code="connect_refused"} 1\n'),
+        (HaError("connect_refused", "no"), EXIT_TEMPFAIL, 'code="connect_refused"} 1\n'),
     ):
         assert run(answer) == ended
         assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in run.metrics
         assert found in run.metrics
-        assert run.messages[-1][0] == program.ERROR and "report_unwritable" in run.messages[-1][1]
+        assert run.messages[-1][0] == service_log.ERROR and "report_unwritable" in run.messages[-1][1]
 
 
 def test_check_flag_only_validates_the_config(run: Run) -> None:
     assert run(HaError("never", "asked"), "--check") == 0
     assert not run.page.exists() and run.messages == []
     run.write(modes=[])
-    assert run(reports.passing(), "--check") == program.WRONG_CONFIG == run(reports.passing())
+    assert run(reports.passing(), "--check") == EXIT_CONFIG == run(reports.passing())
     assert not run.page.exists()
     assert all("config_invalid" in text and SECRET not in text for _priority, text in run.messages)
 
@@ -180,9 +182,9 @@ def test_unexpected_exception_is_not_a_pass(run: Run) -> None:
 def test_request_is_built_from_the_config(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Request] = []
 
-    def compared(request: Request, say: Callable[[str], None]) -> dict[str, Any]:
+    def compared(request: Request, log: Callable[[str], None]) -> dict[str, Any]:
         seen.append(request)
-        say("1 of 2: a.b")
+        log("1 of 2: a.b")
         return reports.passing()
 
     monkeypatch.setattr(program.run, "run", compared)
@@ -203,7 +205,7 @@ def test_request_is_built_from_the_config(run: Run, monkeypatch: pytest.MonkeyPa
 
 
 def test_log_line_has_journald_priority_prefix(capsys: pytest.CaptureFixture[str]) -> None:
-    program.log(program.ERROR, "different: a.b on db2")
+    service_log.log(service_log.ERROR, "different: a.b on db2")
     assert capsys.readouterr() == ("", "<3>different: a.b on db2\n")
 
 

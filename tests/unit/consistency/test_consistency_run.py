@@ -398,7 +398,7 @@ def test_no_secret_is_in_a_report_or_in_an_error() -> None:
             with cluster.patched():
                 try:
                     request = cluster.request(modes=("whole", "snapshot"), reveal=True)
-                    report = run.run(request, say=said.append, clock=cluster.clock, sleep=cluster.sleep)
+                    report = run.run(request, log=said.append, clock=cluster.clock, sleep=cluster.sleep)
                 except HaError as error:
                     report = error.as_result()
             for text in (json.dumps(report), repr(request), *said):

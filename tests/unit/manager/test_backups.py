@@ -103,7 +103,7 @@ def test_token_grants_access_only_to_catalogue(host: Host) -> None:
 def test_catalogue_service_requires_token(tmp_path: Path) -> None:
     with pytest.raises(HaError) as caught:
         answers.serve(
-            World().write(tmp_path / "r"), address="127.0.0.1", port=0, token="", days=1, say=lambda *_line: None
+            World().write(tmp_path / "r"), address="127.0.0.1", port=0, token="", days=1, log=lambda *_line: None
         )
     assert caught.value.code == "token_unset"
 

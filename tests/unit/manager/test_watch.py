@@ -31,6 +31,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.service_runner import EXIT_CONFIG
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
 from .config_samples import manager_file
@@ -637,9 +638,9 @@ def test_check_option_reports_errors_and_exit_code(tmp_path: Path, capsys: pytes
     private(path, json.dumps(manager_file()))
     assert service.main(["--config", str(path), "--check"]) == 0
     private(path, json.dumps(manager_file(nonsense=1)))
-    assert service.main(["--config", str(path), "--check"]) == service.EXIT_CONFIG
+    assert service.main(["--config", str(path), "--check"]) == EXIT_CONFIG
     assert "line 1: unknown key 'nonsense'" in capsys.readouterr().err
-    assert service.main(["--config", str(tmp_path / "none")]) == service.EXIT_CONFIG
+    assert service.main(["--config", str(tmp_path / "none")]) == EXIT_CONFIG
 
 
 def test_the_process_serves_reloads_and_ends(tmp_path: Path) -> None:

@@ -7,7 +7,6 @@ backup is reported in the systemd journal, in the exit status and in the reposit
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import fcntl
 import os
@@ -18,6 +17,8 @@ from typing import Callable, Iterator, Optional, Sequence
 
 from ... import durable_file
 from ...errors import HaError
+from ...service_log import log_plain
+from ...service_runner import argument_parser, exit_code
 from ...units import format_size
 from .. import schedule
 from ..manifest import Manifest
@@ -25,16 +26,14 @@ from ..repository import Repository, shared
 from . import config, run
 from .plan import BackupPlan
 
-EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h: a retry would fail too."""
 _RETRY_AFTER_S = 600.0
 """Seconds between two attempts: enough for a lagging replica or a restarted server to be back."""
 _PROGRESS_INTERVAL = 60.0
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
-def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = time.sleep) -> None:
+def take(settings: config.Config, log: Log, sleep: Callable[[float], object] = time.sleep) -> None:
     """Take one backup and record the result.
 
     :raises HaError: the error of the last attempt, which is also recorded.
@@ -52,7 +51,7 @@ def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = t
 
 
 def _back_up_with_retries(
-    settings: config.Config, log: Say, sleep: Callable[[float], object]
+    settings: config.Config, log: Log, sleep: Callable[[float], object]
 ) -> tuple[BackupPlan, Manifest]:
     left = settings.tries
     while True:
@@ -94,7 +93,7 @@ def _recording(repository: Repository, name: str, method: str) -> Iterator[durab
         ) from error
 
 
-def _rate_limited(log: Say) -> Say:
+def _rate_limited(log: Log) -> Log:
     """Rate-limit progress lines for the systemd journal."""
     last = [time.monotonic()]
 
@@ -107,21 +106,13 @@ def _rate_limited(log: Say) -> Say:
     return report
 
 
-def _log(text: str) -> None:
-    """Write one line to the systemd journal, even if a name in it contains line breaks."""
-    sys.stderr.write(" ".join(text.split()) + "\n")
-    sys.stderr.flush()
-
-
 def _stop(_number: int, _frame: object) -> None:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     raise HaError("backup_stopped", "the backup was stopped before it finished", next_step="Start it again.")
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-full", description="Take one full backup of a cluster.")
-    parser.add_argument("--config", required=True, help="the configuration file")
-    parser.add_argument("--check", action="store_true", help="only check the configuration")
+    parser = argument_parser("mysql-ha-full", "Take one full backup of a cluster.", check=True)
     parser.add_argument("--dry-run", action="store_true", help="print the plan without taking a backup")
     options = parser.parse_args(arguments)
     try:
@@ -134,10 +125,10 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             return 0
         # On SIGTERM, remove the partial backup immediately: it may be large.
         signal.signal(signal.SIGTERM, _stop)
-        take(settings, _log)
+        take(settings, log_plain)
     except HaError as error:
-        _log(str(error))
-        return EXIT_CONFIG if error.code.startswith(("config_", "stored_key")) else 1
+        log_plain(str(error))
+        return exit_code(error, "stored_key")
     return 0
 
 

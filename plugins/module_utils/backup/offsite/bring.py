@@ -9,7 +9,6 @@ next run completes an interrupted download.
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import json
 import os
@@ -20,6 +19,8 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
+from ...service_log import log_plain
+from ...service_runner import argument_parser
 from ...units import format_size
 from .. import index, index_file, manifest
 from ..index import Entry, Epoch, Removed
@@ -27,7 +28,7 @@ from ..manifest import Manifest
 from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, unrelated_entries
 from ..repository_reader import REMOVED_LOG, check_names
 from . import config, names
-from .copy import holds_cluster, log_to_journal
+from .copy import holds_cluster
 from .download_plan import DownloadPlan, assemble_segments, path_of, plan_download
 from .fetch_files import Fetcher
 from .local_inventory import INDEX_PATH
@@ -295,21 +296,18 @@ def _last_digest(text: bytes) -> str:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(
-        prog="mysql-ha-offsite-bring", description="Download a backup repository from its off-site copy."
+    parser = argument_parser(
+        "mysql-ha-offsite-bring", "Download a backup repository from its off-site copy.", config_path=config.PATH
     )
-    parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     parser.add_argument("--newest", action="store_true", help="only the newest full backup and the binlog after it")
     options = parser.parse_args(arguments)
     os.umask(0o027)
     try:
         settings = config.load(options.config)
-        download = RepositoryDownload(
-            settings.directory, settings.cluster, settings.remote, report_progress=log_to_journal
-        )
+        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_plain)
         found = download.run(newest=options.newest)
     except HaError as error:
-        log_to_journal(str(error))
+        log_plain(str(error))
         return 1
     sys.stdout.write(json.dumps(found, indent=2) + "\n")
     return 0

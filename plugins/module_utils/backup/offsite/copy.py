@@ -6,7 +6,6 @@ Remote files are never modified. The next run completes an interrupted one, base
 
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import shutil
@@ -16,6 +15,8 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
+from ...service_log import log_plain
+from ...service_runner import argument_parser
 from ...units import format_size
 from ..repository import IDENTITY, OFFSITE, Repository
 from . import config, names
@@ -25,7 +26,7 @@ from .plan import STEP_ITEMS, STEP_SIZE, Item, RemoteState, Step, is_index_chain
 from .record import Record
 from .remote import Remote
 
-Say = Callable[[str], None]
+ReportProgress = Callable[[str], None]
 OUTGOING = "outgoing"
 """In ``offsite/``: the current upload batch, as symlinks with their remote names."""
 
@@ -39,7 +40,7 @@ class OffsiteCopy:
         remote: Remote,
         *,
         again: float = 0.0,
-        report_progress: Say = lambda _line: None,
+        report_progress: ReportProgress = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
         """:param again: seconds after which an uploaded file is read back and verified again; 0: never."""
@@ -255,8 +256,7 @@ def _foreign(why: str) -> HaError:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-offsite-copy", description="Copy a backup repository off-site.")
-    parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
+    parser = argument_parser("mysql-ha-offsite-copy", "Copy a backup repository off-site.", config_path=config.PATH)
     parser.add_argument("--check", action="store_true", help="only check that the remote is usable")
     options = parser.parse_args(arguments)
     os.umask(0o027)
@@ -266,19 +266,14 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             holds_cluster(settings.remote, settings.remote.listing(), settings.cluster)
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
-        found = OffsiteCopy(repository, settings.remote, again=settings.again, report_progress=log_to_journal).run()
+        found = OffsiteCopy(repository, settings.remote, again=settings.again, report_progress=log_plain).run()
     except HaError as error:
-        log_to_journal(str(error))
+        log_plain(str(error))
         return 1
     for trouble in found["troubles"]:
-        log_to_journal(trouble)
+        log_plain(trouble)
     sys.stdout.write(json.dumps(found, indent=2) + "\n")
     return 1 if found["troubles"] else 0
-
-
-def log_to_journal(text: str) -> None:
-    sys.stderr.write(" ".join(text.split()) + "\n")
-    sys.stderr.flush()
 
 
 if __name__ == "__main__":

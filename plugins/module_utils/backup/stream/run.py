@@ -44,7 +44,7 @@ _GRANT = "Run the playbook lossless.mysql_ha.site, or grant the account REPLICAT
 _BUFFER = 1 << 21
 _WRITE_AT = 1 << 19
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -80,7 +80,7 @@ class BinlogArchiver:
         members: Sequence[Member],
         engine: str,
         connect: Connect,
-        log: Say,
+        log: Log,
         codec: FileCodec = PLAIN,
     ) -> None:
         """:param engine: the name of the engine that ``connect`` uses."""

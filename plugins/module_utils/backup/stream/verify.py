@@ -25,7 +25,7 @@ from .contents import read
 from .partial_binlog import ENDING
 
 _CHUNK = 1 << 20
-Say = Callable[[str], None]
+ReportProgress = Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -52,7 +52,9 @@ class Verified:
     problems: tuple[Problem, ...] = ()
 
 
-def verify(repository: Repository, key: Optional[bytes] = None, report_progress: Say = lambda _line: None) -> Verified:
+def verify(
+    repository: Repository, key: Optional[bytes] = None, report_progress: ReportProgress = lambda _line: None
+) -> Verified:
     """Verify every archived file. The archiver may keep running.
 
     :raises HaError: ``index_broken``, ``archive_unreadable``.
@@ -83,7 +85,9 @@ def verify(repository: Repository, key: Optional[bytes] = None, report_progress:
     return found
 
 
-def verified(directory: str, key_file: str = "", report_progress: Say = lambda _line: None) -> dict[str, Any]:
+def verified(
+    directory: str, key_file: str = "", report_progress: ReportProgress = lambda _line: None
+) -> dict[str, Any]:
     """Run ``verify`` and raise an error if it finds a problem.
 
     :raises HaError: ``stream_broken`` with every problem; and as ``verify``.
