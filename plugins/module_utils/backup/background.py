@@ -16,6 +16,7 @@ import time
 import traceback
 from typing import Any, Callable, Mapping, Optional
 
+from .. import atomic_json
 from ..errors import HaError
 
 STATUS_FILE = "at_work.json"
@@ -157,11 +158,7 @@ def _work(full: str, run: str, work: Work) -> None:
 def _write(full: str, status: Mapping[str, Any]) -> None:
     """Replace the status file atomically. It is not synced: it is not needed after a power loss."""
     path = os.path.join(full, STATUS_FILE)
-    temporary = f"{path}.{os.getpid()}"
-    handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
-    with open(handle, "w", encoding="utf-8") as file:
-        json.dump(status, file)
-    os.replace(temporary, path)
+    atomic_json.write(path, status, temporary=f"{path}.{os.getpid()}", mode=0o600)
 
 
 def _read(path: str) -> dict[str, Any]:

@@ -10,6 +10,8 @@ import time
 from pathlib import Path
 from typing import Any, Mapping, Optional
 
+from .. import atomic_json
+
 PATH = "/run/lossless-mysql-ha/keeper.json"
 
 
@@ -23,10 +25,7 @@ def write(path: str, values: Mapping[str, Any]) -> None:
     target = Path(path)
     target.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     temporary = target.with_name(f".{target.name}.{os.getpid()}")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as handle:
-        handle.write(json.dumps(values, indent=1, sort_keys=True) + "\n")
-    os.replace(temporary, target)
+    atomic_json.write(path, values, temporary=str(temporary), mode=0o644, pretty=True)
 
 
 def read(path: str) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import random
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import atomic_json
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
@@ -379,16 +381,24 @@ def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Se
     assert stored(stream.repository, key) == dict(FILES[:1])
 
 
-def test_unwritable_status_does_not_stop_archiver(tmp_path: Path, server: Server) -> None:
+def test_unwritable_status_does_not_stop_archiver(
+    tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
     server.write(*FILES[0])
     stream = Running(tmp_path, fake_clients.install(tmp_path / "bin", server.place))
-    new = Path(stream.repository.stream, "status.json.new")
-    new.symlink_to("/dev/full")
+    disk_full, write = True, atomic_json.write
+
+    def write_unless_full(path: str, *arguments: Any, **options: Any) -> None:
+        if disk_full:
+            raise OSError(errno.ENOSPC, "No space left on device")
+        write(path, *arguments, **options)
+
+    monkeypatch.setattr(atomic_json, "write", write_unless_full)
     with stream:
         stream.until(
             lambda: any("No space left" in logged and "Free up disk space" in logged for logged in stream.logged)
         )
-        new.unlink()
+        disk_full = False
         stream.until_has(server.executed)
     assert stored(stream.repository) == dict(FILES[:1])
 

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import json
 import os
 import socket
 import threading
 import time
 from typing import Callable, Optional, Sequence, Union
 
+from ... import atomic_json
 from ...errors import HaError
 from ...refusal import Refusal
 from ...server.session import StatementFailed
@@ -261,9 +261,7 @@ class BinlogArchiver:
         path = os.path.join(self._repository.stream, STATUS)
         # Other processes read the status, but it is worthless after a crash, so it is not synced.
         try:
-            with open(f"{path}.new", "w", encoding="utf-8") as file:
-                json.dump(dataclasses.asdict(status), file)
-            os.replace(f"{path}.new", path)
+            atomic_json.write(path, dataclasses.asdict(status), temporary=f"{path}.new", mode=0o666)
             self._status_failing = False
         except OSError as error:
             # The binlog may still fit on the disk, and it has priority. Readers see a stale status.
