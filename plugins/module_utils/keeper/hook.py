@@ -17,6 +17,7 @@ import subprocess
 import threading
 from typing import Any, Callable, Mapping, Optional
 
+from ..hook_environment import hook_environment
 from ..service_log import ERROR, INFO, WARNING
 from .heartbeat import Clock, SharedState
 
@@ -25,7 +26,6 @@ FIRST_REPEAT = 5.0
 """Seconds. Both pauses double: after failures up to ``LAST_RETRY``, after successes up to ``Hook.interval``."""
 
 _POLL = 0.02
-_ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -120,11 +120,7 @@ class HookRunner(SharedState):
 
     def _execute(self, term: int, generation: int) -> str:
         """Return why the hook failed, or "". Its output goes to the keeper's journal only: it may hold a secret."""
-        variables = {**self._hook.variables, "term": str(term)}
-        environment = {
-            **_ENVIRONMENT,
-            **{f"LOSSLESS_MYSQL_HA_{name.upper()}": text for name, text in variables.items()},
-        }
+        environment = hook_environment({**self._hook.variables, "term": term})
         try:
             process = subprocess.Popen(
                 self._hook.command, stdin=subprocess.DEVNULL, env=environment, start_new_session=True

@@ -22,6 +22,7 @@ import urllib.parse
 import urllib.request
 from typing import IO, Any, Mapping, NamedTuple
 
+from ..hook_environment import hook_environment
 from .config import Hook
 from .hook_template import line, substitute
 
@@ -90,25 +91,13 @@ def _refused_text(refused: Mapping[str, tuple[int, bytes]]) -> str:
     return "; ".join(f"returned status {code} for {whom}" for whom, (code, _reply) in refused.items())
 
 
-def environment(facts: Mapping[str, Any]) -> dict[str, str]:
-    """Build a hook's environment: ``LOSSLESS_MYSQL_HA_CLUSTER`` and so on, with nothing inherited from the manager.
-
-    Lists have one item per line; unknown values are empty.
-    """
-    found = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"}
-    for name, value in facts.items():
-        text = "\n".join(map(str, value)) if isinstance(value, (list, tuple)) else "" if value is None else str(value)
-        found[f"LOSSLESS_MYSQL_HA_{name.upper()}"] = text.replace("\0", "")
-    return found
-
-
 def _run_program(hook: Hook, facts: Mapping[str, Any]) -> str:
     try:
         # Start a new session, so that a timeout also kills the hook's child processes.
         process = subprocess.Popen(
             hook.run,
             bufsize=0,
-            env=environment(facts),
+            env=hook_environment(facts),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
