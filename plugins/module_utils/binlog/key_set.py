@@ -51,11 +51,6 @@ class KeyStore:
         self._sets[key_set] = None
         return key_set
 
-    @property
-    def in_memory(self) -> int:
-        """Return the approximate memory use in bytes."""
-        return self._weight
-
     def weigh(self, more: int) -> None:
         """Account for a change in a set's memory use, which may be negative."""
         self._weight += more

@@ -12,7 +12,7 @@ Pure; ``applier.py`` runs the queries.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Optional
+from typing import Optional
 
 from ..gtid import GtidSet
 
@@ -106,9 +106,6 @@ class ApplierActivity:
         if not busy:
             return "it has no transaction to apply"
         return f"it is applying {busy[0].gtid} ({busy[0].state or 'no state'})"
-
-    def as_evidence(self) -> dict[str, Any]:
-        return {"applier": str(self), "holders": [dataclasses.asdict(holder) for holder in self.holders]}
 
 
 def blocks(held: str, requested: str) -> bool:

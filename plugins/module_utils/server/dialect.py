@@ -98,16 +98,8 @@ class Dialect:
     semi_sync_generation: str = "source"
 
     @property
-    def reset_binary_logs(self) -> str:
-        return "RESET BINARY LOGS AND GTIDS" if self.version >= (8, 2, 0) else "RESET MASTER"
-
-    @property
     def binary_log_status(self) -> str:
         return "SHOW BINARY LOG STATUS" if self.version >= (8, 2, 0) else "SHOW MASTER STATUS"
-
-    @property
-    def has_gtid_tags(self) -> bool:
-        return self.version >= (8, 3, 0)
 
     @property
     def set_definer_privilege(self) -> str:

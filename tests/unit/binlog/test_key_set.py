@@ -35,7 +35,7 @@ def test_key_set_matches_builtin_set(tmp_path: Path, steps: list[tuple[int, list
             sets[number].add(keys)
             plain[number].update(keys)
             assert sets[number].at_most >= len(plain[number])
-            assert store.in_memory <= max_bytes
+            assert store._weight <= max_bytes
         for ours, theirs in zip(sets, plain, strict=True):
             assert list(ours) == sorted(theirs)
             assert ours.settle() == len(theirs) == ours.at_most
@@ -70,7 +70,7 @@ def test_memory_estimate_is_an_upper_bound() -> None:
             for base in range(0, 100_000, 1000):
                 found.add([number.to_bytes(8, "big") for number in range(base, base + 1000)])
             after, _peak = tracemalloc.get_traced_memory()
-            assert after - before <= store.in_memory <= 2 * (after - before)
+            assert after - before <= store._weight <= 2 * (after - before)
     finally:
         tracemalloc.stop()
 

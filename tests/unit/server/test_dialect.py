@@ -111,20 +111,20 @@ def test_versions_compare_numerically() -> None:
 
 
 @pytest.mark.parametrize(
-    ("version", "reset", "status", "tags"),
+    ("version", "status"),
     [
-        ("8.0.36", "RESET MASTER", "SHOW MASTER STATUS", False),
-        ("8.1.0", "RESET MASTER", "SHOW MASTER STATUS", False),
-        ("8.2.0", "RESET BINARY LOGS AND GTIDS", "SHOW BINARY LOG STATUS", False),
-        ("8.3.0", "RESET BINARY LOGS AND GTIDS", "SHOW BINARY LOG STATUS", True),
-        ("8.4.3", "RESET BINARY LOGS AND GTIDS", "SHOW BINARY LOG STATUS", True),
-        ("9.7.4-2", "RESET BINARY LOGS AND GTIDS", "SHOW BINARY LOG STATUS", True),
-        ("26.7.0", "RESET BINARY LOGS AND GTIDS", "SHOW BINARY LOG STATUS", True),
+        ("8.0.36", "SHOW MASTER STATUS"),
+        ("8.1.0", "SHOW MASTER STATUS"),
+        ("8.2.0", "SHOW BINARY LOG STATUS"),
+        ("8.3.0", "SHOW BINARY LOG STATUS"),
+        ("8.4.3", "SHOW BINARY LOG STATUS"),
+        ("9.7.4-2", "SHOW BINARY LOG STATUS"),
+        ("26.7.0", "SHOW BINARY LOG STATUS"),
     ],
 )
-def test_statements_by_version(version: str, reset: str, status: str, tags: bool) -> None:
+def test_statements_by_version(version: str, status: str) -> None:
     dialect = probe(version, {})
-    assert (dialect.reset_binary_logs, dialect.binary_log_status, dialect.has_gtid_tags) == (reset, status, tags)
+    assert dialect.binary_log_status == status
 
 
 # Reference manual 8.0, "Semisynchronous Replication Installation and Configuration": the names before 8.0.26, which

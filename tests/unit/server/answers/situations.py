@@ -204,7 +204,7 @@ def fail(primary: Server, source: Session, replica: Session) -> None:
         "INSERT INTO shop.orders VALUES (1)",
         "SET GLOBAL super_read_only = ON",
     )
-    if read.read_state(source, within=PATIENCE) and source.dialect and source.dialect.has_gtid_tags:
+    if read.read_state(source, within=PATIENCE) and source.dialect and source.dialect.version >= (8, 3, 0):
         execute_all(source, "SET gtid_next = 'AUTOMATIC:nightly'")
     execute_all(source, "INSERT INTO shop.orders VALUES (1)")
     until(replica, lambda state: state.applier is not None and state.applier.error_number != 0)
