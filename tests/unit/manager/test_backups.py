@@ -10,6 +10,7 @@ import http.server
 import json
 import os
 import re
+import select
 import socket
 import subprocess
 import sys
@@ -120,11 +121,16 @@ def test_catalogue_process_serves_until_stopped(tmp_path: Path) -> None:
     command = [sys.executable, "-m", answers.__name__, "--config", str(path)]
     environ = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     with subprocess.Popen(command, env=environ, stderr=subprocess.PIPE, text=True) as program:
-        assert program.stderr is not None
-        assert program.stderr.readline() == f"<6>serving the catalogue of ledger on 127.0.0.1, port {port}\n"
-        assert asking.fetch_catalogue(BackupHost(f"http://127.0.0.1:{port}", TOKEN))["cluster"] == "ledger"
-        program.terminate()
-        assert program.wait(20) == 0
+        try:
+            assert program.stderr is not None
+            assert select.select([program.stderr], [], [], 60)[0], "no startup line"
+            assert program.stderr.readline() == f"<6>serving the catalogue of ledger on 127.0.0.1, port {port}\n"
+            assert asking.fetch_catalogue(BackupHost(f"http://127.0.0.1:{port}", TOKEN))["cluster"] == "ledger"
+            program.terminate()
+            assert program.wait(20) == 0
+        finally:
+            # Leaving the with block waits for the process, which would run forever after a failed assertion.
+            program.kill()
 
 
 # --- polling by the manager ------------------------------------------------------------------------------------------
