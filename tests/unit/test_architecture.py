@@ -21,10 +21,10 @@ COLLECTION = "ansible_collections.lossless.mysql_ha."
 GLUE = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
-GROUND = frozenset({"gtid", "errors", "refusal", "coerce", "units"})
+GROUND = frozenset({"gtid", "errors", "refusal", "coerce", "units", "service_log"})
 
 _READING = frozenset({"ground", "server", "topology"})
-_SERVICE = frozenset({"config_file", "durable_file", "fault_points"})
+_SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
 _REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
@@ -37,6 +37,9 @@ ROOMS: dict[str, frozenset[str]] = {
     "journal": frozenset({"ground", "durable_file"}),
     "http_service": frozenset({"ground"}),
     "prometheus": frozenset(),
+    "service_runner": frozenset({"ground"}),
+    "atomic_json": frozenset(),
+    "hook_environment": frozenset(),
     "html_style": frozenset(),
     "html_frame": frozenset({"html_style"}),
     "server": frozenset({"ground"}),
@@ -47,16 +50,23 @@ ROOMS: dict[str, frozenset[str]] = {
     "replication": _READING | {"binlog", "clone"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
-    "keeper": _READING | {"config_file", "http_service", "prometheus"},
-    "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file"},
+    "keeper": _READING
+    | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"},
+    "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
     # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
-    "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service"},
-    "restore": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "consistency"},
-    "verification": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "restore", "consistency"},
+    "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json"},
+    "restore": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "consistency", "atomic_json"},
+    "verification": _SEMI_SYNC
+    | _REPORTING
+    | _SERVICE
+    | {"rows", "http_service", "backup", "restore", "consistency", "atomic_json"},
     # InnoDB Cluster. It and the rooms of semi-sync do not know each other; the manager knows both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"ground", "server"}) | _SERVICE,
-    "manager": _SEMI_SYNC | _REPORTING | _SERVICE | {"http_service", "journal", "failover", "group"},
+    "manager": _SEMI_SYNC
+    | _REPORTING
+    | _SERVICE
+    | {"http_service", "journal", "failover", "group", "hook_environment"},
 }
 DECIDERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}

@@ -62,8 +62,8 @@ class Session:
 class ScriptedRecipient:
     """A scripted recipient: one status per poll, the last one forever. ``alive``: the clone's thread exists."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, *says: Any, alive: bool = True) -> None:
-        self.responses = list(says)
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, *responses: Any, alive: bool = True) -> None:
+        self.responses = list(responses)
         self.now = 0.0
         self.session = Session()
         self.lines: list[str] = []
@@ -192,7 +192,7 @@ def test_monitoring_can_be_paused_and_resumed(monkeypatch: pytest.MonkeyPatch) -
     assert isinstance(left, PreparedClone) and left.seen.lasted >= 5 and left.seen.still >= 0
     again = PreparedClone.of(json.loads(json.dumps(left.as_dict())))
     assert again == left
-    recipient.says, recipient.session = [COPYING, DONE], Session()
+    recipient.responses, recipient.session = [COPYING, DONE], Session()
     assert recipient.follow(begun=again) is recipient.session
 
 
@@ -210,12 +210,12 @@ def in_turns(recipient: ScriptedRecipient, seconds: float = 5.0, **options: Any)
 
 
 def test_timeouts_span_several_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    for says, alive, code, after in (
+    for responses, alive, code, after in (
         ([COPYING, AWAY], True, "not_back_after_clone", 60),
         ([COPYING], True, "clone_timed_out", 100),
         ([COPYING], False, "clone_failed", clone.GRACE),
     ):
-        recipient = ScriptedRecipient(monkeypatch, *says, alive=alive)
+        recipient = ScriptedRecipient(monkeypatch, *responses, alive=alive)
         with pytest.raises(HaError) as caught:
             in_turns(recipient, clone_within=100.0)
         assert caught.value.code == code and after <= recipient.now < after + 12, (code, recipient.now)
