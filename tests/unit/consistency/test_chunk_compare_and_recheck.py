@@ -470,7 +470,7 @@ def always(value: Any) -> Callable[..., Any]:
     return lambda *_arguments, **_more: value
 
 
-def no_barrier(session: Any, gtids: str, *, patience: float, statement: float) -> bool:
+def no_barrier(session: Any, gtids: str, *, timeout: float, statement: float) -> bool:
     return True
 
 
