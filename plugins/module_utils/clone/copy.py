@@ -267,8 +267,8 @@ def prepare(
 def protect_failed_recipient(recipient: Session, *, within: float) -> None:
     """Set super_read_only on a server that a failed clone may have left with only read_only.
 
-    Such a server has no data. Call this only if ``wrecked`` was observed; ``prepare`` refuses any other server without
-    super_read_only.
+    Such a server has no data. Call this only if ``wiped_by_clone`` was observed; ``prepare`` refuses any other server
+    without super_read_only.
     """
     recipient.execute("SET GLOBAL super_read_only = ON", within=within)
 

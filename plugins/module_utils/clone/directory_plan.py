@@ -109,7 +109,7 @@ def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: T
             {"member": name},
             "Run the server role on that host; its configuration file loads the plugin.",
         )
-    if facts.running or facts.lends or facts.local_running:
+    if facts.running or facts.is_donor or facts.local_running:
         yield Reason(
             "clone_in_progress",
             f"{name} is busy with another clone, and only one can run at a time",
@@ -132,7 +132,7 @@ def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: T
             {"member": name, "tables": list(facts.not_innodb), "count": len(facts.not_innodb)},
             "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
         )
-    if facts.wrecked:
+    if facts.wiped_by_clone:
         yield Reason(
             "clone_incomplete",
             f"{name} has no data, because an earlier clone into it failed",

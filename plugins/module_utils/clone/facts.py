@@ -118,7 +118,7 @@ def read_clone_facts(
         not_innodb=tuple(str(row["name"]) for row in session.query(_NOT_INNODB, within=deadline.left)),
         encrypted=int(size["encrypted"]),
         keyring=bool(tables["keyrings"]),
-        lends=any(str(row["command"]).lower().startswith("clone") for row in threads),
+        is_donor=any(str(row["command"]).lower().startswith("clone") for row in threads),
         backup_locks=tuple(
             f"connection {row['id']} of {row['user']}, {row['status'].lower()}, {row['seconds']} s: {row['statement']}"
             for row in session.query(_BACKUP_LOCKS, within=deadline.left)

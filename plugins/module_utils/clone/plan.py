@@ -52,7 +52,7 @@ class CloneFacts:
     * ``data``: size of its tablespaces in bytes. ``user_tables``: number of tables outside the system and HA schemas.
     * ``not_innodb``: tables that would be cloned empty.
     * ``encrypted``: number of encrypted tablespaces. ``keyring``: a keyring is active.
-    * ``lends``: it is serving as a clone donor. ``backup_locks``: sessions that hold or wait for the backup lock.
+    * ``is_donor``: it is serving as a clone donor. ``backup_locks``: sessions that hold or wait for the backup lock.
     * ``sources_of``: the accounts of the replicas connected to it.
     * ``clone``: its last clone. ``running``: that clone is running and replaces its data. ``local_running``: it is
       running and writes to a directory.
@@ -69,7 +69,7 @@ class CloneFacts:
     not_innodb: tuple[str, ...] = ()
     encrypted: int = 0
     keyring: bool = False
-    lends: bool = False
+    is_donor: bool = False
     backup_locks: tuple[str, ...] = ()
     sources_of: tuple[str, ...] = ()
     clone: Progress = Progress()
@@ -85,7 +85,7 @@ class CloneFacts:
         return "clone" in self.plugins
 
     @property
-    def wrecked(self) -> bool:
+    def wiped_by_clone(self) -> bool:
         return not self.running and emptied_by_failed_clone(self.clone, self.user_tables)
 
 
@@ -331,7 +331,7 @@ class _Planner:
     def _why_unneeded(self) -> str:
         """Return why the recipient needs no clone; empty if it needs one."""
         state, primary = self.recipient, self.primary
-        if state.server_uuid == self.primary_uuid or self.own.wrecked:
+        if state.server_uuid == self.primary_uuid or self.own.wiped_by_clone:
             return ""
         if state.applier and state.applier.error_number and state.applier.state == OFF:
             return ""
@@ -393,7 +393,7 @@ class _Planner:
     def _overwritten_data(self) -> str:
         """Describe the data that a clone overwrites; empty if there is none, or a failed clone dropped it."""
         state = self.recipient
-        if self.own.wrecked:
+        if self.own.wiped_by_clone:
             return ""
         if state.executed:
             errant_gtids = self._errant(state)
@@ -421,7 +421,7 @@ class _Planner:
                 revision=self.term.revision,
             )
         # A failed clone may have left super_read_only off. That server has no data, and only administrators can write.
-        if not state.super_read_only and not (own.wrecked and state.read_only):
+        if not state.super_read_only and not (own.wiped_by_clone and state.read_only):
             yield _reason(
                 "server_is_writable",
                 f"cannot clone into {name}: it is writable",
@@ -604,14 +604,14 @@ class _Planner:
                 f"{name} is in offline_mode (fenced), so the recipient cannot connect",
                 self._alternative,
             )
-        if donor_facts.lends or donor_facts.running or donor_facts.local_running:
+        if donor_facts.is_donor or donor_facts.running or donor_facts.local_running:
             yield _reason(
                 "clone_in_progress",
                 f"{name} is busy with another clone, and only one can run at a time",
                 "Wait for it to finish, or choose another donor.",
                 member=name,
             )
-        if donor_facts.wrecked:
+        if donor_facts.wiped_by_clone:
             yield _reason(
                 "clone_incomplete",
                 f"{name} has no data, because an earlier clone into it failed",

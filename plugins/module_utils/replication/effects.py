@@ -267,7 +267,7 @@ class StepExecutor:
         donor = self._pool.session(step.donor)
         self._require_same_server(donor, step.donor_uuid)
         if step.wipes == "":
-            if situation.facts_of(step.name).wrecked:
+            if situation.facts_of(step.name).wiped_by_clone:
                 protect_failed_recipient(session, within=self._options.statement)
             else:
                 executed = self._executed(session)

@@ -76,7 +76,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         returns=schema.read_rejoin_states(session, within=deadline.left),
         promotions=schema.read_promotions(session, within=deadline.left),
         cloning=cloning,
-        wrecked=emptied_by_failed_clone(clone, int(counts["user_tables"])),
+        wiped_by_clone=emptied_by_failed_clone(clone, int(counts["user_tables"])),
         another_password=bool(
             password and session.query(_ANOTHER_PASSWORD, (password,), within=deadline.left, secret=True)[0]["n"]
         ),

@@ -242,7 +242,7 @@ class _MemberPlanner(Planner):
                 yield from refusals.check_server(self.situation, self.desired, member, state)
         yield from found
         empty = not state.executed and not (state.receiver and state.receiver.source_host)
-        if empty or self.situation.facts_of(state.name).wrecked:
+        if empty or self.situation.facts_of(state.name).wiped_by_clone:
             yield _reason(
                 "member_is_empty",
                 f"{state.name} is empty",

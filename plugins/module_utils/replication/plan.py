@@ -346,7 +346,7 @@ class Planner:
 
         A server that needs a clone and may not be overwritten (``expendable``) was refused earlier.
         """
-        if self.situation.facts_of(state.name).wrecked:
+        if self.situation.facts_of(state.name).wiped_by_clone:
             return ""
         errant_gtids = refusals.errant(self.situation, state, self.primary)
         if errant_gtids:

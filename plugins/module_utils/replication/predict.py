@@ -53,7 +53,7 @@ def predict_step(situation: Situation, desired: DesiredState, step: Step) -> Sit
         facts = {name: _verified(each, step.server_uuid) for name, each in facts.items()}
     elif isinstance(step, steps.Clone):
         facts = {name: _verified(each, step.server_uuid) for name, each in facts.items()}
-        facts[step.name] = dataclasses.replace(facts.get(step.name, ServerFacts()), wrecked=False)
+        facts[step.name] = dataclasses.replace(facts.get(step.name, ServerFacts()), wiped_by_clone=False)
     changed = _state(situation, desired, step, state)
     answers: dict[str, Answer] = dict(situation.observation.answers)
     answers[step.name] = changed

@@ -454,7 +454,7 @@ def check_replica(
             source=source,
         )
         return
-    if state.name in desired.expendable or situation.facts_of(state.name).wrecked:
+    if state.name in desired.expendable or situation.facts_of(state.name).wiped_by_clone:
         return
     errant_gtids = errant(situation, state, primary)
     if errant_gtids:

@@ -296,7 +296,7 @@ class _Seeding:
         name, within = self._request.recipient, self._options.statement
         donor = self._pool.member(verdict.donor)
         address = (donor.host, donor.replication_port)
-        if facts[name].wrecked:
+        if facts[name].wiped_by_clone:
             protect_failed_recipient(self._pool.session(name), within=within)
         begun = prepare(
             self._pool.session(name),

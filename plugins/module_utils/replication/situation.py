@@ -55,7 +55,7 @@ class ServerFacts:
     * ``filters``: the binlog filters.
     * ``clone_active``: the clone plugin is active.
     * ``cloning``: the donor of a clone that is running on this server.
-    * ``wrecked``: a failed clone has deleted its data, whatever gtid_executed says.
+    * ``wiped_by_clone``: a failed clone has deleted its data, whatever gtid_executed says.
     * ``applier_error``: the error of the applier's worker. The state only shows that a worker stopped.
     * ``another_password``: the receiver does not use the configured replication password, and its source accepts the
       configured one.
@@ -72,7 +72,7 @@ class ServerFacts:
     filters: tuple[str, ...] = ()
     clone_active: bool = True
     cloning: str = ""
-    wrecked: bool = False
+    wiped_by_clone: bool = False
     applier_error: str = ""
     another_password: bool = False
     returns: Mapping[str, str] = dataclasses.field(default_factory=dict)

@@ -178,7 +178,7 @@ AGAINST: list[tuple[World, str]] = [
     (World().source("db3", running=True).ask(source="db3"), "clone_incomplete"),
     (World().source("db3", not_innodb=("a.b (MyISAM)",)).ask(source="db3"), "tables_not_innodb"),
     (World().source("db3", plugins=frozenset()).ask(source="db3"), "clone_plugin_missing"),
-    (World().source("db3", lends=True).ask(source="db3"), "clone_in_progress"),
+    (World().source("db3", is_donor=True).ask(source="db3"), "clone_in_progress"),
     (World().source("db3", account="b has no BACKUP_ADMIN").ask(source="db3"), "clone_account_unfit"),
     (World().source("db3", tls=False).ask(source="db3"), "donor_without_tls"),
     (World().source("db3", variables={"max_allowed_packet": "1024"}).ask(source="db3"), "max_allowed_packet_small"),

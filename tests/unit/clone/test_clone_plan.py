@@ -229,7 +229,7 @@ AGAINST: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
     "donor_without_tls": ("db1", {}, {"tls": False}),
     "keyring_missing": ("db1", {}, {"encrypted": 2}),
     "donor_offline": ("db1", {"offline_mode": True}, {}),
-    "clone_in_progress": ("db1", {}, {"lends": True}),
+    "clone_in_progress": ("db1", {}, {"is_donor": True}),
     "donor_port_is_mysqlx": ("db1", {}, {"variables": VARIABLES | {"mysqlx_port": "3306"}}),
     "clone_incomplete": (
         "db1",

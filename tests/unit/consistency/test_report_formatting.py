@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import BY_SEVERITY
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import formatting as report_words
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import formatting
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -26,8 +26,8 @@ from . import reports
     ],
 )
 def test_only_a_finished_pass_is_a_pass(changes: dict[str, Any], is_pass: bool) -> None:
-    assert report_words.passed(reports.passing(**changes)) is is_pass
-    headline_text = report_words.headline(reports.passing(**changes))
+    assert formatting.passed(reports.passing(**changes)) is is_pass
+    headline_text = formatting.headline(reports.passing(**changes))
     assert headline_text.startswith("All compared data is identical") is is_pass
     assert ("not passed" in headline_text) is not is_pass
 
@@ -73,8 +73,8 @@ def with_table(verdict: str, **more: Any) -> dict[str, Any]:
     ],
 )
 def test_headline_and_advice(report: dict[str, Any], headline: str, advice: str) -> None:
-    assert report_words.headline(report).startswith(headline)
-    said = report_words.advice(report)
+    assert formatting.headline(report).startswith(headline)
+    said = formatting.advice(report)
     assert advice in said and bool(said) == bool(advice)
 
 
@@ -83,30 +83,30 @@ def test_a_row_that_two_modes_found_is_counted_once() -> None:
         reports.table("a.b", "db2", findings.DIFFERENT, mode=mode, difference_count=count)
         for mode, count in ((findings.WHOLE, 5), (findings.RECENT_TIME, 2))
     ]
-    assert "5 rows in 1 table" in report_words.headline(reports.counted(reports.passing(tables=tables)))
+    assert "5 rows in 1 table" in formatting.headline(reports.counted(reports.passing(tables=tables)))
 
 
 def test_findings_are_sorted_by_severity_and_complete() -> None:
-    every = report_words.found(reports.rich())
-    order = [(not each.counts, -report_words.severity_rank(each.verdict)) for each in every]
+    every = formatting.found(reports.rich())
+    order = [(not each.counts, -formatting.severity_rank(each.verdict)) for each in every]
     assert order == sorted(order)
     assert len(every) == sum(
         entry["verdict"] != findings.PASS
         for key in ("servers", "tables", "assertions")
         for entry in reports.rich()[key]
     )
-    assert len(report_words.lines(reports.rich())) == len(every) + 1
+    assert len(formatting.lines(reports.rich())) == len(every) + 1
 
 
 def test_lines_are_bounded_and_count_the_rest() -> None:
-    tables = [reports.table(f"a.t{n}", verdict=findings.ERROR) for n in range(report_words.MAX_LINES + 5)]
-    lines = report_words.lines(reports.counted(reports.passing(tables=tables)))
-    assert len(lines) == report_words.MAX_LINES + 2
+    tables = [reports.table(f"a.t{n}", verdict=findings.ERROR) for n in range(formatting.MAX_LINES + 5)]
+    lines = formatting.lines(reports.counted(reports.passing(tables=tables)))
+    assert len(lines) == formatting.MAX_LINES + 2
     assert lines[-1] == "and 5 more findings in the report"
 
 
 def test_no_line_has_a_value_of_a_row() -> None:
-    said = "\n".join(report_words.lines(reports.rich()))
+    said = "\n".join(formatting.lines(reports.rich()))
     for entry in reports.rich()["tables"]:
         for difference in entry["differences"]:
             values = [*difference["key"].values()]
@@ -116,8 +116,8 @@ def test_no_line_has_a_value_of_a_row() -> None:
 
 
 def test_finding_is_one_line_for_any_table_name() -> None:
-    lines = report_words.lines(reports.hostile())
-    assert len(lines) == len(report_words.found(reports.hostile())) + 1
+    lines = formatting.lines(reports.hostile())
+    assert len(lines) == len(formatting.found(reports.hostile())) + 1
     for line in lines:
         assert line.isprintable() and len(line.splitlines()) == 1
         line.encode("utf-8")
@@ -125,7 +125,7 @@ def test_finding_is_one_line_for_any_table_name() -> None:
 
 @given(st.text())
 def test_any_text_is_one_printable_line(given_text: str) -> None:
-    said = report_words.one_line(given_text)
+    said = formatting.one_line(given_text)
     assert len(said.splitlines()) <= 1 and "\x1b" not in said
     said.encode("utf-8")
 
@@ -135,19 +135,19 @@ def test_any_text_is_one_printable_line(given_text: str) -> None:
     [(1.0, "100 %"), (0.99999, "99.9 %"), (0.0, "0.0 %"), (0.5, "50.0 %"), (-1, "0.0 %"), (None, "-")],
 )
 def test_percent_never_rounds_up_to_100(part: Any, shown: str) -> None:
-    assert report_words.percent(part) == shown
+    assert formatting.percent(part) == shown
 
 
 def test_non_critical_assertion_is_reported_but_does_not_fail() -> None:
     lesser = reports.assertion("orders by state", "db2", findings.DIFFERENT, severity="warning")
     report = reports.passing(assertions=[lesser])
-    assert report_words.passed(report) and report_words.advice(report) == ""
-    headline, line = report_words.lines(report)
+    assert formatting.passed(report) and formatting.advice(report) == ""
+    headline, line = formatting.lines(report)
     assert headline.startswith("All compared data is identical on db1, db2 and db3. 1 non-critical assertion")
     assert line == "different: assertion orders by state on db2 (non-critical)"
     grave = reports.counted(reports.passing(assertions=[lesser], tables=[reports.table(verdict=findings.ERROR)]))
-    assert [each.about for each in report_words.found(grave)] == [report_words.TABLE, report_words.ASSERTION]
-    assert "1 item could not be compared" in report_words.headline(grave)
+    assert [each.about for each in formatting.found(grave)] == [formatting.TABLE, formatting.ASSERTION]
+    assert "1 item could not be compared" in formatting.headline(grave)
 
 
 def test_server_finding_is_not_repeated_per_table() -> None:
@@ -163,8 +163,8 @@ def test_server_finding_is_not_repeated_per_table() -> None:
     ]
     other = reports.table("a.t1", "db3", findings.LAGGING, code="replica_late")
     report = reports.counted(reports.passing(tables=[*tables, other], servers=[server], assertions=[]))
-    assert [(each.about, each.on) for each in report_words.found(report)] == [("server", "db2"), ("table", "db3")]
-    assert "x (300 results unavailable for this reason)" in report_words.lines(report)[1]
+    assert [(each.about, each.on) for each in formatting.found(report)] == [("server", "db2"), ("table", "db3")]
+    assert "x (300 results unavailable for this reason)" in formatting.lines(report)[1]
     # A server finding does not hide a different finding.
     differs = reports.table("a.t1", "db2", findings.DIFFERENT, code="rows_differ")
-    assert len(report_words.found({**report, "tables": [*tables, differs]})) == 2
+    assert len(formatting.found({**report, "tables": [*tables, differs]})) == 2

@@ -10,8 +10,7 @@ from typing import Any, Optional
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import Difference
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import formatting as report_words
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import page
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import formatting, page
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import style as report_style
 from hypothesis import given
 from hypothesis import strategies as st
@@ -123,7 +122,7 @@ def test_page_has_no_invisible_or_bidi_characters() -> None:
 
 
 def test_mutant_invisible_characters_are_not_escaped(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report_words, "hidden", lambda _character: False)
+    monkeypatch.setattr(formatting, "hidden", lambda _character: False)
     assert _UNSEEN.search(page.render(reports.hostile()))
 
 
@@ -171,15 +170,15 @@ def test_sections_are_ordered_by_severity() -> None:
 def test_each_verdict_has_an_icon_and_a_label(verdict: str) -> None:
     report = reports.counted(reports.passing(tables=[reports.table("a.b", verdict=verdict)], assertions=[]))
     document = page.render(report)
-    assert report_words.LABELS[verdict] in read(document).page_text
+    assert formatting.LABELS[verdict] in read(document).page_text
     assert f'<use href="#{verdict}"/>' in document and f'<symbol id="{verdict}"' in document
     assert ("Not passed" in document) == (verdict != findings.PASS)
 
 
 def test_every_verdict_has_a_colour_a_shape_and_a_label() -> None:
-    assert set(report_style.TONES) == set(report_words.LABELS) == set(findings.BY_SEVERITY)
+    assert set(report_style.TONES) == set(formatting.LABELS) == set(findings.BY_SEVERITY)
     assert len({report_style.ICONS[verdict] for verdict in findings.BY_SEVERITY}) == len(findings.BY_SEVERITY)
-    assert set(report_words.MODES) == set(findings.MODES)
+    assert set(formatting.MODES) == set(findings.MODES)
 
 
 def test_unknown_verdict_is_not_a_pass() -> None:

@@ -39,16 +39,16 @@ class Stage:
     """
 
     def __init__(
-        self, monkeypatch: pytest.MonkeyPatch, *verdicts: Any, ends: Any = (True,), wrecked: bool = False
+        self, monkeypatch: pytest.MonkeyPatch, *verdicts: Any, ends: Any = (True,), wiped_by_clone: bool = False
     ) -> None:
         self.log: list[str] = []
         self.verdicts = list(verdicts)
         self.ends = list(ends)
         states = {m.name: ServerState(m.name, f"u{m.name}", 1, "8.4.6", EMPTY) for m in MEMBERS}
         self.observation = Observation(MEMBERS, states)
-        facts = CloneFacts(clone=Progress("Failed")) if wrecked else CloneFacts()
-        if wrecked:
-            monkeypatch.setattr(CloneFacts, "wrecked", property(lambda _self: True))
+        facts = CloneFacts(clone=Progress("Failed")) if wiped_by_clone else CloneFacts()
+        if wiped_by_clone:
+            monkeypatch.setattr(CloneFacts, "wiped_by_clone", property(lambda _self: True))
         self.facts = {name: facts for name in states}  # noqa: C420 - one for each
         monkeypatch.setattr(seed, "Members", self.pool)
         monkeypatch.setattr(seed, "_Locked", self.locked)
@@ -171,11 +171,11 @@ def test_clone_started_by_another_run_is_waited_for(monkeypatch: pytest.MonkeyPa
 
 
 def test_recipient_left_open_by_a_failed_clone_is_closed_first(monkeypatch: pytest.MonkeyPatch) -> None:
-    stage = Stage(monkeypatch, READY, wrecked=True)
+    stage = Stage(monkeypatch, READY, wiped_by_clone=True)
     stage.run()
     assert stage.log.index("close") < stage.log.index("prepare")
     stage = Stage(monkeypatch, READY)
-    monkeypatch.setattr(CloneFacts, "wrecked", property(lambda _self: False))
+    monkeypatch.setattr(CloneFacts, "wiped_by_clone", property(lambda _self: False))
     stage.run()
     assert "close" not in stage.log
 

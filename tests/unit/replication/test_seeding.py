@@ -59,7 +59,7 @@ def test_convergence_is_refused_while_an_expendable_server_is_being_cloned() -> 
 
 
 def test_server_with_a_failed_clone_is_cloned_whatever_its_gtids() -> None:
-    steps_, end, _after = predict.plan(seen(seeded(), wrecked=True), DESIRED)
+    steps_, end, _after = predict.plan(seen(seeded(), wiped_by_clone=True), DESIRED)
     clones = [step for step in steps_ if isinstance(step, steps.Clone)]
     assert isinstance(end, Settled) and [(c.name, c.wipes) for c in clones] == [("s4", "")]
     steps_, _end, _after = predict.plan(seen(seeded()), DESIRED)
@@ -68,7 +68,7 @@ def test_server_with_a_failed_clone_is_cloned_whatever_its_gtids() -> None:
 
 def test_bring_back_is_refused_after_a_failed_clone() -> None:
     world = lossless(4, 1)
-    situation = seen(world, wrecked=True)
+    situation = seen(world, wiped_by_clone=True)
     request = member.Request(member.BRING_BACK, "s4")
     decision = member.next_step(request, situation, DESIRED)
     assert isinstance(decision, Refusal) and "member_is_empty" in decision.codes
@@ -90,7 +90,7 @@ def test_server_with_a_failed_clone_may_be_cloned_though_not_empty(monkeypatch: 
     monkeypatch.setattr(executor, "_executed", lambda session: {"something"})
     monkeypatch.setattr(executor, "_guard", lambda holds, *_given, **_evidence: cloned.append("") if holds else 1 / 0)
     step = steps.Clone("s4", "u", "s2", "u", "h", 3306, wipes="")
-    executor._do_Clone(step, None, None, seen(seeded(), wrecked=True))
+    executor._do_Clone(step, None, None, seen(seeded(), wiped_by_clone=True))
     assert cloned == ["closed", "cloned"]
     with pytest.raises(ZeroDivisionError):
         executor._do_Clone(step, None, None, seen(seeded()))

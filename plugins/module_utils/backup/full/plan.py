@@ -296,7 +296,7 @@ class _Checks:
             )
         if state.fenced:
             yield _reason("donor_offline", f"{name} is offline (fenced)", "Choose another source.", member=name)
-        if facts.clone.wrecked or facts.clone.running:
+        if facts.clone.wiped_by_clone or facts.clone.running:
             yield _reason(
                 "clone_incomplete", f"{name} is being cloned, or its last clone failed", "Wait, or clone it again."
             )
@@ -352,7 +352,7 @@ class _Checks:
                 "Run the server role on that host: the plugin is loaded by the configuration file.",
                 member=name,
             )
-        if facts.lends or facts.local_running:
+        if facts.is_donor or facts.local_running:
             yield _reason(
                 "clone_in_progress",
                 f"{name} is busy with another clone, and only one can run at a time",

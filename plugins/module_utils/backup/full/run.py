@@ -76,8 +76,8 @@ def plan(members: Members, request: Request) -> BackupPlan:
             members, observation, within=within, catch_up_timeout=request.catch_up_timeout
         )
         data = (source.clone.variables.get("datadir", "") for source in sources.values())
-        here = read_facts.read_backup_host(request.directory, method, request.program, data)
-        verdict = decide(request.options, observation, sources, here)
+        backup_host = read_facts.read_backup_host(request.directory, method, request.program, data)
+        verdict = decide(request.options, observation, sources, backup_host)
     if isinstance(verdict, Refusal):
         raise verdict.as_error()
     return verdict
