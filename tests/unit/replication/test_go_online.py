@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
     StepExecutor,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import GoOnline
-from world import desired_state, lossless, uuid
+from simulated_cluster import desired_state, lossless, uuid
 
 
 class Server:

@@ -30,7 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.memb
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
-from world import World, account, desired_state, lossless, uuid
+from simulated_cluster import World, account, desired_state, lossless, uuid
 
 Adversary = Callable[[int], int]
 Decide = Callable[[Request, Any, Any], Any]

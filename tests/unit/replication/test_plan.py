@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import R
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import plan, predict, steps
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled, next_step
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DIFFERENT, PENDING, TO_BE_CLONED
-from world import Host, World, account, desired_state, lossless, uuid
+from simulated_cluster import Host, World, account, desired_state, lossless, uuid
 
 MANY = 120
 Adversary = Callable[[int], int]

@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import predict, reopen, steps
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled, next_step
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
-from world import Host, World, account, lossless, member, uuid
+from simulated_cluster import Host, World, account, lossless, member, uuid
 
 READ = {"acknowledges": False}
 DELAYED = {"acknowledges": False, "replication_delay": 3600}

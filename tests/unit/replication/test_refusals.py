@@ -12,7 +12,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import refusals
-from world import desired_state, lossless
+from simulated_cluster import desired_state, lossless
 
 
 @pytest.mark.parametrize(

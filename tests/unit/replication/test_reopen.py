@@ -17,8 +17,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import R
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import reopen, steps
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Situation
+from simulated_cluster import World, desired_state, lossless, uuid
 from test_plan import run
-from world import World, desired_state, lossless, uuid
 
 
 def restarted(n: int = 2, k: int = 1) -> tuple[World, Any]:

@@ -22,7 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
     steps,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled, next_step
-from world import World, account, desired_state, lossless
+from simulated_cluster import World, account, desired_state, lossless
 
 DESIRED = desired_state((1, 2, 3, 4))
 

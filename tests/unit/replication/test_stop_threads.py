@@ -23,7 +23,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.step
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
-from world import desired_state, lossless, uuid
+from simulated_cluster import desired_state, lossless, uuid
 
 OPTIONS = ExecutionOptions(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
 
