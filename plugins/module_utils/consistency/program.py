@@ -23,7 +23,7 @@ from . import config, run, signals
 from .config import Config
 from .findings import PASS, SCHEMA_DIFFERS
 from .report import files as report_file
-from .report import formatting as report_words
+from .report import formatting
 
 NO_PASS = 1
 
@@ -91,7 +91,7 @@ def work(settings: Config, clock: Callable[[], float], run_check: Compare, logge
         _write_failure_metrics(error, now, settings, logger)
         return exit_code(error, *_CONFIG_CODES, otherwise=EXIT_TEMPFAIL)
     _log_report(report, logger)
-    result = 0 if report_words.passed(report) else NO_PASS
+    result = 0 if formatting.passed(report) else NO_PASS
     try:
         written = report_file.write(report, settings.place)
     except HaError as error:
@@ -104,15 +104,15 @@ def work(settings: Config, clock: Callable[[], float], run_check: Compare, logge
 def _log_report(report: Mapping[str, Any], logger: Log) -> None:
     """Log the headline, then one line per finding. Row values are never logged."""
     verdict = report.get("verdict")
-    first, *others = report_words.lines(report)
-    priority = INFO if report_words.passed(report) else WARNING if verdict == PASS else _priority(verdict)
+    first, *others = formatting.lines(report)
+    priority = INFO if formatting.passed(report) else WARNING if verdict == PASS else _priority(verdict)
     logger(priority, f"{report.get('cluster')}: {first}")
     for line in others:
         logger(_priority(line.partition(":")[0]), line)
 
 
 def _priority(verdict: Any) -> int:
-    return ERROR if report_words.severity_rank(verdict) >= report_words.severity_rank(SCHEMA_DIFFERS) else WARNING
+    return ERROR if formatting.severity_rank(verdict) >= formatting.severity_rank(SCHEMA_DIFFERS) else WARNING
 
 
 def _write_failure_metrics(error: HaError, now: float, settings: Config, logger: Log) -> None:
@@ -135,7 +135,7 @@ def main(
 
     def log_escaped(priority: int, text: str) -> None:
         # Escape every line here: cluster, server and table names may contain line breaks.
-        logger(priority, report_words.one_line(text))
+        logger(priority, formatting.one_line(text))
 
     try:
         settings = config.load(options.config)

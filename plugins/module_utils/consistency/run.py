@@ -606,12 +606,12 @@ class _Run:
                 self._asserted.append(response)
 
     def _run_assertions(self, primary_session: Session, sessions: Mapping[str, Session]) -> None:
-        def barrier(name: str, gtids: str, patience: float) -> bool:
-            return wait_executed(sessions[name], gtids, timeout=patience, statement=self._limits.statement)
+        def barrier(name: str, gtids: str, timeout: float) -> bool:
+            return wait_executed(sessions[name], gtids, timeout=timeout, statement=self._limits.statement)
 
-        def ahead(name: str, patience: float) -> bool:
+        def ahead(name: str, timeout: float) -> bool:
             limits = recheck.Limits(self._limits.statement, errant=self._errant)
-            return recheck.is_ahead(primary_session, sessions[name], limits, patience)
+            return recheck.is_ahead(primary_session, sessions[name], limits, timeout)
 
         left = self._until - self._clock()
         within = min(left, business.Limits.within * max(len(self._assertions), 1)) if left > 0 else 0.001

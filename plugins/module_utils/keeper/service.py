@@ -54,9 +54,9 @@ class Kernel:
         address.present(vip, lifetime)
 
     def absent(self, vip: Vip) -> bool:
-        was_there = address.absent(vip)
+        removed = address.absent(vip)
         self._open(vip)
-        return was_there
+        return removed
 
     def has(self, vip: Vip) -> bool:
         return address.find(vip) is not None

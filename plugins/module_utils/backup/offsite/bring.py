@@ -163,7 +163,7 @@ class RepositoryDownload:
             if found.name not in gone
         }
         while True:
-            known = [found for found, _said in manifests.values()]
+            known = [found for found, _text in manifests.values()]
             choice = plan_download(self._repository.cluster, entries, known, listed, newest=newest)
             self._require_disk_space(choice, listed)
             fulls = []

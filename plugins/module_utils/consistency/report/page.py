@@ -16,7 +16,7 @@ from ...html_frame import escape, icon
 from ...units import format_duration
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE
-from . import formatting as report_words
+from . import formatting
 from .formatting import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, format_count
 from .style import FRAME, TONES
 
@@ -48,7 +48,7 @@ _KINDS = {
 # --- escaping --------------------------------------------------------------------------------------------------------
 def text(value: Any) -> str:
     """Escape a value for HTML, showing bidirectional controls, line breaks and invisible characters as codes."""
-    return escape(None if value is None else report_words.one_line(str(value)))
+    return escape(None if value is None else formatting.one_line(str(value)))
 
 
 def _icon(verdict: str) -> str:
@@ -68,7 +68,7 @@ def _verdict_badge(verdict: str) -> str:
 # --- the page --------------------------------------------------------------------------------------------------------
 def render(report: Fields) -> str:
     """Render the complete page for a report from ``run.run``."""
-    every = report_words.found(report)
+    every = formatting.found(report)
     severe = [each for each in every if _is_severe(each)]
     uncompared = [each for each in every if not _is_severe(each)]
     broken = any(each.about == ASSERTION and each.counts for each in severe)
@@ -88,19 +88,19 @@ def render(report: Fields) -> str:
     )
     verdict = str(report.get("verdict"))
     title = f"{LABELS.get(verdict, verdict)}: {report.get('cluster') or '-'}"
-    return FRAME.render(report_words.one_line(title), f"<main>{body}</main>")
+    return FRAME.render(formatting.one_line(title), f"<main>{body}</main>")
 
 
 def _is_severe(finding: Finding) -> bool:
-    return report_words.severity_rank(finding.verdict) >= report_words.severity_rank(findings.ERROR)
+    return formatting.severity_rank(finding.verdict) >= formatting.severity_rank(findings.ERROR)
 
 
 def _head(report: Fields) -> str:
     verdict = str(report.get("verdict"))
-    ended = verdict if verdict != PASS or report_words.passed(report) else findings.SKIPPED
+    ended = verdict if verdict != PASS or formatting.passed(report) else findings.SKIPPED
     replicas = ", ".join(f"<b>{text(name)}</b>" for name in sequence(report.get("replicas")))
     modes = ", ".join(text(MODES[m].title if m in MODES else m) for m in sequence(report.get("modes")))
-    advice = report_words.advice(report)
+    advice = formatting.advice(report)
     what = f"<p><b>Action:</b> {text(advice)}</p>" if advice else ""
     return (
         '<div class="about">'
@@ -109,7 +109,7 @@ def _head(report: Fields) -> str:
         f"<span><time>{text(utc(report.get('started_at')))}</time>, took "
         f"{text(format_duration(report.get('seconds')))}</span></div>"
         f'<header class="verdict {_tone(ended)}">{_icon(ended)}<div>{_headline_badge(ended)}'
-        f"<h1>{text(report_words.headline(report))}</h1></div>{what}{_unfinished(report)}</header>"
+        f"<h1>{text(formatting.headline(report))}</h1></div>{what}{_unfinished(report)}</header>"
     )
 
 
@@ -126,7 +126,7 @@ def _unfinished(report: Fields) -> str:
 
 def _numbers(report: Fields) -> str:
     counts = mapping(report.get("counts"))
-    tables = report_words.entries(report, "tables")
+    tables = formatting.entries(report, "tables")
     full = sum((real(entry.get("covered")) or 0) >= 1 for entry in tables)
     cells = "".join(
         f"<div><dt>{title}</dt><dd>{value}</dd></div>"
@@ -173,7 +173,7 @@ def _card(finding: Finding, report: Fields) -> str:
         else f' <span class="on">on {text(finding.on)}, {text(_mode(finding.mode))}</span>'
     )
     code = f" <code>{text(finding.code)}</code>" if finding.code else ""
-    why = f'<p class="why">{text(report_words.reason(finding))}{code}</p>' if finding.why or finding.code else ""
+    why = f'<p class="why">{text(formatting.reason(finding))}{code}</p>' if finding.why or finding.code else ""
     return (
         f'<article class="card {_tone(finding.verdict)}">'
         f"<header><h3>{title}{where}</h3>{_verdict_badge(finding.verdict)}</header>"
@@ -190,7 +190,7 @@ def _next(finding: Finding) -> str:
 
 
 def _differences(finding: Finding, primary: str) -> str:
-    every = report_words.entries(finding.entry, "differences")
+    every = formatting.entries(finding.entry, "differences")
     if not every:
         return ""
     shown = every[:ROWS]
@@ -318,8 +318,8 @@ def _glyphs(label: str) -> str:
     """Escape a value, showing invisible characters as codes in a different colour from a literal backslash."""
     parts = []
     for character in label:
-        if report_words.hidden(character):
-            parts.append(f"<i>{html.escape(report_words.escape(character))}</i>")
+        if formatting.hidden(character):
+            parts.append(f"<i>{html.escape(formatting.escape(character))}</i>")
         else:
             parts.append(html.escape(character, quote=True))
     return "".join(parts)
@@ -352,7 +352,7 @@ def _lines(every: Sequence[Finding]) -> str:
         f"<tr><td>{_verdict_badge(each.verdict)}</td><td"
         f" class=key>{text('whole server' if each.about == SERVER else each.name)}"
         f"<br><small>on {text(each.on)}{f', {text(_mode(each.mode))}' if each.mode else ''}</small></td>"
-        f"<td>{text(report_words.reason(each))}{f' <code>{text(each.code)}</code>' if each.code else ''}</td>"
+        f"<td>{text(formatting.reason(each))}{f' <code>{text(each.code)}</code>' if each.code else ''}</td>"
         f"<td>{text(each.next_step)}</td><td class=covered>{_covered(each.entry)}</td></tr>"
         for each in every[:LINES]
     )
@@ -372,15 +372,15 @@ def _covered(entry: Fields) -> str:
     return (
         f'<svg class="bar" viewBox="0 0 70 8" preserveAspectRatio="none" aria-hidden="true">'
         f'<rect width="{width}" height="8"/></svg>'
-        f"<small>{text(report_words.percent(covered))}</small>"
+        f"<small>{text(formatting.percent(covered))}</small>"
     )
 
 
 # --- assertions ------------------------------------------------------------------------------------------------------
 def _assertions(report: Fields) -> str:
     every = sorted(
-        report_words.entries(report, "assertions"),
-        key=lambda entry: (-report_words.severity_rank(entry.get("verdict")), str(entry.get("name"))),
+        formatting.entries(report, "assertions"),
+        key=lambda entry: (-formatting.severity_rank(entry.get("verdict")), str(entry.get("name"))),
     )
     if not every:
         return ""
@@ -443,7 +443,7 @@ def _evidence(entry: Fields, report: Fields, on: str) -> str:
 
 # --- repair ----------------------------------------------------------------------------------------------------------
 def _repair(report: Fields) -> str:
-    every = report_words.entries(report, "repair")
+    every = formatting.entries(report, "repair")
     if not every:
         return ""
     cards = "".join(_repair_card(entry) for entry in every[:OPENED])
@@ -489,8 +489,8 @@ def _statement(sql: str) -> str:
 def _passed_section(report: Fields) -> str:
     """Render the tables without findings as a collapsible list."""
     by_name: dict[str, list[Fields]] = {}
-    for entry in report_words.entries(report, "tables"):
-        by_name.setdefault(report_words.table_name(entry), []).append(entry)
+    for entry in formatting.entries(report, "tables"):
+        by_name.setdefault(formatting.table_name(entry), []).append(entry)
     passing = {name: each for name, each in by_name.items() if all(entry.get("verdict") == PASS for entry in each)}
     if not passing:
         return ""
@@ -509,7 +509,7 @@ def _passed_section(report: Fields) -> str:
 
 
 def _rows(each: Iterable[Fields]) -> int:
-    return max((report_words.whole(entry.get("rows")) for entry in each), default=0)
+    return max((formatting.whole(entry.get("rows")) for entry in each), default=0)
 
 
 def _scope_section(report: Fields) -> str:
@@ -522,7 +522,7 @@ def _scope_section(report: Fields) -> str:
         if mode in MODES
     )
     left = [MODES[mode].title for mode in findings.MODES if mode not in requested]
-    note = f"<p><small>Modes not run: {text(report_words.joined(left))}.</small></p>" if left else ""
+    note = f"<p><small>Modes not run: {text(formatting.joined(left))}.</small></p>" if left else ""
     if not rows:
         return note
     return (
@@ -534,7 +534,7 @@ def _scope_section(report: Fields) -> str:
 def _tally(report: Fields, mode: str) -> str:
     key = "assertions" if mode == findings.BUSINESS else "tables"
     verdicts = [
-        str(entry.get("verdict")) for entry in report_words.entries(report, key) if entry.get("mode", mode) == mode
+        str(entry.get("verdict")) for entry in formatting.entries(report, key) if entry.get("mode", mode) == mode
     ]
     if not verdicts:
         return text("none")
