@@ -139,7 +139,7 @@ def chosen(names: Sequence[str], runs: int) -> dict[str, int]:
 
 def _bound(entry: Entry, runs: int, quick: bool) -> session.Benchmark:
     def benchmark(cluster: Cluster) -> Iterator[Result]:
-        with manager.kept_out(cluster) if entry.pauses_manager else contextlib.nullcontext():
+        with manager.manager_paused(cluster) if entry.pauses_manager else contextlib.nullcontext():
             yield from entry.run(cluster, runs, quick)
 
     return benchmark

@@ -24,7 +24,7 @@ from harness.backup_host import HOST, deploy
 from harness.cluster import Cluster
 from harness.machine import Condition, Watch
 from harness.paths import WORK
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "backup_full"
 METHODS = ("clone", "mydumper")
@@ -36,7 +36,7 @@ _REMOTE = "/var/tmp"
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
-    cluster.mend()
+    cluster.repair()
     directory = WORK / NAME
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
@@ -63,7 +63,7 @@ def _measure(
         with Watch() as watch:
             found[which].append(_once(cluster, method, which, source, password))
         conditions.append(watch.condition)
-        say(f"{NAME} {method} {number + 1}/{runs} {which}: {found[which][-1]['seconds']:.1f} s")
+        log_progress(f"{NAME} {method} {number + 1}/{runs} {which}: {found[which][-1]['seconds']:.1f} s")
     ratios = tuple(bare["seconds"] / ours["seconds"] for bare, ours in zip(*found.values(), strict=True))
     parts = {which: Series("s", tuple(each["seconds"] for each in samples)) for which, samples in found.items()}
     for what in ("seconds", "memory"):

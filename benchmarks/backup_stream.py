@@ -25,7 +25,7 @@ from pathlib import Path
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from benchmarks import clients
-from benchmarks.collected import SampleCollector
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series, percentile
 from benchmarks.interleave import alternating
 from benchmarks.log_source import USER, LogSource, log_source
@@ -36,8 +36,8 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
 from harness.paths import WORK
-from harness.progress import say
-from harness.streaming import Service, Used
+from harness.progress import log_progress
+from harness.streaming import Service, ResourceUsage
 
 NAME = "backup_stream"
 LAG_TARGET, CPU_TARGET, MEMORY_TARGET = 0.25, 3.0, 100.0
@@ -58,7 +58,7 @@ SIZES, QUICK_SIZES = Sizes(200_000, 300, 1024), Sizes(20_000, 30, 64)
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
-    cluster.mend()
+    cluster.repair()
     directory = WORK / NAME
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
@@ -128,7 +128,7 @@ def _costs(cluster: Cluster, runs: int, sizes: Sizes, directory: Path) -> Iterat
                     used = _bare(source, cluster, file)
             conditions.append(watch.condition)
             found[which].append(used.seconds)
-            say(f"{NAME} {number + 1}/{runs} {which}: {used.seconds:.2f} s of CPU time")
+            log_progress(f"{NAME} {number + 1}/{runs} {which}: {used.seconds:.2f} s of CPU time")
         with Watch() as watch:
             memory.append(_memory_with_large_transaction(source, cluster.access.ca, initial_archive, sizes.large))
     ratios = tuple(ours / bare for ours, bare in zip(found["ours"], found["bare"], strict=True))
@@ -161,7 +161,7 @@ def _wait_until_archived(service: Service, gtids: GtidSet) -> None:
         time.sleep(0.05)
 
 
-def _ours(source: LogSource, ca: str, initial_archive: Path, gtids: GtidSet) -> Used:
+def _ours(source: LogSource, ca: str, initial_archive: Path, gtids: GtidSet) -> ResourceUsage:
     directory = initial_archive.with_name("again")
     shutil.copytree(initial_archive, directory)
     try:
@@ -180,7 +180,7 @@ def _memory_with_large_transaction(source: LogSource, ca: str, initial_archive: 
         return service.used().memory / (1 << 20)
 
 
-def _bare(source: LogSource, cluster: Cluster, file: str) -> Used:
+def _bare(source: LogSource, cluster: Cluster, file: str) -> ResourceUsage:
     """Run the server host's mysqlbinlog, in that host's file system and this machine's network."""
     name, directory = source.member.name, "/var/tmp/lab-bare-log"
     hosts = cluster.hosts
@@ -203,6 +203,6 @@ def _bare(source: LogSource, cluster: Cluster, file: str) -> Used:
         process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode:
             raise HarnessError(f"mysqlbinlog exited with status {process.returncode}")
-        return Used(usage.ru_utime + usage.ru_stime, 0)
+        return ResourceUsage(usage.ru_utime + usage.ru_stime, 0)
     finally:
         hosts.run(name, "rm", "-rf", directory)

@@ -32,7 +32,7 @@ from benchmarks.figures import HIGHER, Series
 from benchmarks.result import Result, table
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "binlog_keys"
 ROWS, QUICK_ROWS = 150_000, 20_000
@@ -180,7 +180,7 @@ def results(rows: int, samples: int) -> Iterator[Result]:
             path = Path(directory) / "binlog.000001"
             write(path, shape, rows)
             size = path.stat().st_size
-            say(f"{NAME}_{name}: {rows} rows, {size / 1e6:.0f} MB")
+            log_progress(f"{NAME}_{name}: {rows} rows, {size / 1e6:.0f} MB")
             found: list[Measured] = []
             conditions: list[Condition] = []
             for _sample in range(samples):

@@ -37,7 +37,7 @@ from harness import manager
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "clone"
 MEGABYTES, QUICK_MEGABYTES = 400, 50
@@ -65,14 +65,14 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
 
 
 def measure(cluster: Cluster, runs: int, megabytes: int) -> Sequence[Result]:
-    cluster.mend()
+    cluster.repair()
     primary = cluster.primary()
     donor = next(m for m in cluster.access.members if m.name == primary.name)
     recipient = [m for m in cluster.access.members if m.name != primary.name][-1]
     found: dict[str, list[_Sample]] = {OURS: [], BARE: []}
     conditions: list[Condition] = []
     started_at = time.time()
-    with manager.kept_out(cluster), ballast.dropped_afterwards(cluster), _out_of_service(cluster, recipient):
+    with manager.manager_paused(cluster), ballast.dropped_afterwards(cluster), _out_of_service(cluster, recipient):
         ballast.fill(cluster, megabytes)
         pair = _Pair(cluster, recipient, donor)
         pair.bare()  # warm up the caches
@@ -81,7 +81,7 @@ def measure(cluster: Cluster, runs: int, megabytes: int) -> Sequence[Result]:
                 sample = pair.ours() if which == OURS else pair.bare()
             conditions.append(watch.condition)
             found[which].append(sample)
-            say(f"{NAME} {number + 1}/{runs} {which}: {sample.data >> 20} MiB in {sample.seconds:.2f} s")
+            log_progress(f"{NAME} {number + 1}/{runs} {which}: {sample.data >> 20} MiB in {sample.seconds:.2f} s")
     ratios = tuple(mine.rate / other.rate for mine, other in zip(found[OURS], found[BARE], strict=True))
     return [
         Result(

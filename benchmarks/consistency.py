@@ -45,7 +45,7 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
 from harness.paths import RESULTS, WORK
-from harness.progress import say
+from harness.progress import log_progress
 from lab.config import CHECKOUT
 
 NAME = "consistency"
@@ -75,7 +75,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
 
 
 def in_lab(cluster: Cluster, runs: int, rows: int) -> Iterator[Result]:
-    cluster.mend()
+    cluster.repair()
     name = cluster.primary().name
     (primary,) = [member for member in cluster.access.members if member.name == name]
     replica = [member for member in cluster.access.members if member.name != name][-1]
@@ -136,7 +136,7 @@ def filled(servers: Servers, rows: int) -> Iterator[None]:
             execute(data.create(servers.schema, name))
             for statement in data.fill(servers.schema, name, number):
                 execute(statement)
-            say(f"{NAME}: table {name} has {number} rows")
+            log_progress(f"{NAME}: table {name} has {number} rows")
         execute(f"ANALYZE TABLE {', '.join(data.qualified(servers.schema, n) for n in (data.SYSBENCH, data.WIDE))}")
         _caught_up(servers, writer)
         yield
@@ -437,7 +437,7 @@ def memory(servers: Servers, name: str, rows: int, runs: int) -> Result:
         conditions.append(watch.condition)
         beyond.append((found["most"] - found["began"]) / (1 << 20))
         whole_process.append(found["most"] / (1 << 20))
-        say(f"{NAME}_memory_{rows} {number + 1}: {beyond[-1]:.1f} MiB above the interpreter's baseline")
+        log_progress(f"{NAME}_memory_{rows} {number + 1}: {beyond[-1]:.1f} MiB above the interpreter's baseline")
     return Result(
         f"{NAME}_memory_{rows}",
         Series("MiB", tuple(beyond)),
@@ -462,7 +462,7 @@ def in_pairs(
             value = variants[variant]()
         found[variant].append(value)
         conditions.append(watch.condition)
-        say(f"{figure} {number + 1}/{runs} {variant}: {value:.3f}")
+        log_progress(f"{figure} {number + 1}/{runs} {variant}: {value:.3f}")
     return found, conditions
 
 
@@ -517,10 +517,10 @@ def main() -> int:
     documents = []
     try:
         for result in measure(Servers(primary, replica, options.schema), options.runs, options.rows):
-            say(f"written: {result.write(RESULTS)}")
+            log_progress(f"written: {result.write(RESULTS)}")
             documents.append(result.as_dict())
             for note in result.notes:
-                say(note)
+                log_progress(note)
     finally:
         if documents:
             print(table(documents))

@@ -63,7 +63,7 @@ def _sample(cluster: Cluster, detection_delay: float, phases: Phases, unproven: 
         report,
         began=began,
         ended=ended,
-        taking=cluster.address_taking(report.new_primary, began),
+        taking=cluster.vip_acquisition(report.new_primary, began),
         first_at=first,
     )
     if report.zero_loss != "proven":

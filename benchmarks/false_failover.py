@@ -51,8 +51,8 @@ from harness import access
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.manager import APPLICATION_HOST, CONTROL_HOST, UNIT, Manager, never, until_healthy, watching
-from harness.progress import say
+from harness.manager import APPLICATION_HOST, CONTROL_HOST, UNIT, Manager, refuse_failover, until_healthy, monitor_only_config
+from harness.progress import log_progress
 from harness.writer import Writer
 from lab.config import CHECKOUT
 
@@ -75,7 +75,7 @@ class _Recorder(Watching):
     def __init__(self, config: Config, history: History) -> None:
         self.seen = {cluster.name: Observations() for cluster in config.clusters}
         self.recording = False
-        super().__init__(config, history, lambda _priority, _text: None, do=never)
+        super().__init__(config, history, lambda _priority, _text: None, do=refuse_failover)
 
     def _on_round(self, cluster: Any, ended: Round) -> None:
         super()._on_round(cluster, ended)
@@ -86,8 +86,8 @@ class _Recorder(Watching):
 
 def watcher() -> int:
     """Monitor until a line arrives on standard input, then print the observations as one line of JSON."""
-    lab_access = access.known()
-    configs = (watching(lab_access, COARSE), watching(lab_access, FINE, FINE_TICK))
+    lab_access = access.read_cached()
+    configs = (monitor_only_config(lab_access, COARSE), monitor_only_config(lab_access, FINE, FINE_TICK))
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
     with tempfile.TemporaryDirectory() as state:
         history = History(state)
@@ -287,7 +287,7 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         *(f"the manager's systemd journal: {line}" for line in journal.splitlines()[:20]),
     ]
     for note in notes:
-        say(f"{NAME}: {note}")
+        log_progress(f"{NAME}: {note}")
     every = quantities(seen)
     print(lines(every), flush=True)
     version = primary.version
@@ -333,7 +333,7 @@ def _wait_with_progress(writer: Writer, minutes: float) -> None:
             raise HarnessError(f"the writer has exited; its log is in {writer.program.directory}")
         if time.monotonic() - reported_at > 60 and ends - time.monotonic() > 30:
             reported_at = time.monotonic()
-            say(f"{NAME}: {(ends - reported_at) / 60:.0f} more minutes; load {os.getloadavg()[0]:.1f}")
+            log_progress(f"{NAME}: {(ends - reported_at) / 60:.0f} more minutes; load {os.getloadavg()[0]:.1f}")
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:

@@ -16,7 +16,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from benchmarks.collected import SampleCollector, deferred_errors
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.group import PORT, Group
 from benchmarks.interleave import interleaved
 from benchmarks.manager_failover import (
@@ -77,7 +77,7 @@ class GroupOutages:
     def take(self, variant: Variant, kind: str) -> None:
         def afterwards() -> None:
             self._cluster.hosts.heal(None, ISOLATED)
-            self._cluster.mend()
+            self._cluster.repair()
 
         self._collected[variant, kind].take(lambda: self._once(variant, GROUP_FAULTS[kind]), afterwards)
 

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from benchmarks.collected import SampleCollector, deferred_errors
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.figures import Series
 from benchmarks.interleave import interleaved
 from benchmarks.manager_failover import (
@@ -102,7 +102,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
         def afterwards() -> None:
             for fault in reversed(kind.faults):
                 cluster.hosts.heal(None, fault)
-            cluster.mend()
+            cluster.repair()
 
         collected[kind].take(once, afterwards)
         measured[kind].append(outages)

@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.settings i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 from benchmarks.clients import CREATE, Clients
-from benchmarks.collected import SampleCollector
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import HIGHER, Series
 from benchmarks.interleave import alternating
 from benchmarks.manager_failover import MAX_FAULT_DELAY, READ_TIMEOUT
@@ -53,7 +53,7 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
         yield from _router(group, runs, version)
         yield from _outages(group, runs, version)
     finally:
-        group.mend()
+        group.repair()
         innodb_cluster.dissolve()
     _commit(cluster.access, cluster.primary().name, runs, commits["semi_sync"])
     for kind, by_clients in commits.items():

@@ -25,9 +25,9 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks import session
-from benchmarks.collected import SampleCollector
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series
-from benchmarks.modes import ASYNC, switched
+from benchmarks.commit_modes import ASYNC, switched
 from benchmarks.result import Result
 from drills import judge, large_client
 from harness import manager
@@ -53,13 +53,13 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
 
 def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Iterator[Result]:
     """:param sizes: megabytes."""
-    cluster.mend()
+    cluster.repair()
     version = cluster.primary().version
     for size in sizes:
         parts: dict[str, list[float]] = {"gap": [], "transaction": [], "bare": []}
         collected = SampleCollector(f"{NAME}_{size}", "1", runs, TARGET)
         for _number in range(runs):
-            collected.take(functools.partial(_once, cluster, size, parts), cluster.mend)
+            collected.take(functools.partial(_once, cluster, size, parts), cluster.repair)
         yield collected.result(version, {name: Series("s", tuple(seconds)) for name, seconds in parts.items()})
 
 
@@ -78,7 +78,7 @@ def _bare(cluster: Cluster, megabytes: int) -> float:
     primary = cluster.primary().name
     member = next(each for each in cluster.access.members if each.name == primary)
     others = [each.name for each in cluster.access.members if each.name != primary]
-    with manager.kept_out(cluster), switched(cluster, primary, others) as switch:
+    with manager.manager_paused(cluster), switched(cluster, primary, others) as switch:
         switch.to(ASYNC)
         began, ended = _transaction(cluster, primary, member.host, megabytes)
     return ended - began

@@ -32,14 +32,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as Watching
 
 from benchmarks import manager_watch, session
-from benchmarks.collected import SampleCollector
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series, percentile
 from benchmarks.interleave import interleaved
 from benchmarks.result import Result
 from harness import access
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.manager import CONTROL_HOST, kept_out, never, until_healthy, watching
+from harness.manager import CONTROL_HOST, manager_paused, refuse_failover, until_healthy, monitor_only_config
 from lab import faults
 from lab.config import CHECKOUT
 
@@ -75,12 +75,12 @@ class Measured:
 def watch(clusters: int, seconds: float) -> int:
     """Monitor and print the cost. After a line on standard input, wait for the failures and print their times."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
-    lab_access = access.known()
-    configs = tuple(watching(lab_access, f"c{number + 1:03}") for number in range(clusters))
+    lab_access = access.read_cached()
+    configs = tuple(monitor_only_config(lab_access, f"c{number + 1:03}") for number in range(clusters))
     with tempfile.TemporaryDirectory() as state:
         history = History(state)
         config = Config(configs, state_directory=state)
-        manager = Watching(config, history, lambda _level, _text: None, do=never)
+        manager = Watching(config, history, lambda _level, _text: None, do=refuse_failover)
         thread = threading.Thread(target=manager.run)
         thread.start()
         try:
@@ -207,9 +207,9 @@ def measure(cluster: Cluster, clusters: int, seconds: float, runs: int) -> list[
     collected = {
         size: SampleCollector(f"{NAME}_{size}_core", "%", runs, _core_target(size, clusters)) for size in sizes
     }
-    with kept_out(cluster):
+    with manager_paused(cluster):
         for _number, size in interleaved(sizes, runs):
-            collected[size].take(functools.partial(measurement.take, size), cluster.mend)
+            collected[size].take(functools.partial(measurement.take, size), cluster.repair)
     version = cluster.primary().version
     found: list[Result] = []
     for size, one in collected.items():

@@ -20,7 +20,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from benchmarks import session
-from benchmarks.collected import SampleCollector, deferred_errors
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.interleave import interleaved
 from benchmarks.phases import Phases
 from benchmarks.result import Result
@@ -90,7 +90,7 @@ class Outages:
         def afterwards() -> None:
             for fault in reversed(kind.faults):
                 self._cluster.hosts.heal(None, fault)
-            self._cluster.mend()
+            self._cluster.repair()
 
         self._collected[kind].take(lambda: self._once(kind), afterwards)
 
@@ -127,7 +127,7 @@ class Outages:
             report,
             began=promoted[0]["at"],
             ended=promoted[0]["ended_at"],
-            taking=cluster.address_taking(report.new_primary, promoted[0]["at"]),
+            taking=cluster.vip_acquisition(report.new_primary, promoted[0]["at"]),
             first_at=first["ended_wall"],
             more={"verdict": (promoted[0]["at"] - last["ended_wall"]) * 1000} if kind.faults else {},
         )

@@ -44,7 +44,7 @@ from benchmarks.result import Result, table
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
 from harness.manager import until_healthy
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "manager_watch"
 CLUSTERS, SECONDS, QUICK_SECONDS = 300, 10.0, 3.0
@@ -263,7 +263,7 @@ def results(clusters: int, seconds: float, samples: int, *, clear: bool = False,
             with Watch() as watch:
                 measured.append(measure(clusters, seconds, tls, profile))
             conditions.append(watch.condition)
-            say(f"{NAME}: {measured[-1]}")
+            log_progress(f"{NAME}: {measured[-1]}")
     notes = (
         f"{clusters} clusters of 3, two ticks per second, {seconds:g} s, {'no TLS' if clear else 'TLS'};"
         " fake servers on the same machine",

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Report
 
 from benchmarks.figures import Series
-from harness.keeper import Taking
+from harness.keeper import Acquisition
 
 
 class Phases:
@@ -24,7 +24,7 @@ class Phases:
         *,
         began: float,
         ended: float,
-        taking: Taking | None,
+        taking: Acquisition | None,
         first_at: float,
         more: Mapping[str, float] | None = None,
     ) -> dict[str, float]:

@@ -71,7 +71,7 @@ def _sample(cluster: Cluster, phases: Phases) -> tuple[float, float]:
         report,
         began=began,
         ended=ended,
-        taking=cluster.address_taking(report.new_primary, began),
+        taking=cluster.vip_acquisition(report.new_primary, began),
         first_at=first["ended_wall"],
     )
     return (first["ended"] - last["ended"]) * 1000, blocked_ms(report)

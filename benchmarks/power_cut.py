@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
-from benchmarks.collected import SampleCollector
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series
 from benchmarks.result import Result
 from harness.cluster import Cluster
@@ -31,12 +31,12 @@ _POLL_INTERVAL = 0.05
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
-    cluster.mend()
+    cluster.repair()
     version = cluster.primary().version
     answers: list[float] = []
     collected = SampleCollector(NAME, "s", runs, TARGET)
     for _number in range(runs):
-        collected.take(lambda: _once(cluster, answers), cluster.mend)
+        collected.take(lambda: _once(cluster, answers), cluster.repair)
     yield collected.result(version, {"second_mysqld": Series("s", tuple(answers))})
 
 

@@ -25,11 +25,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from benchmarks.clients import CREATE, TABLE, Clients, Outcome
 from benchmarks.figures import HIGHER, Series, percentile
 from benchmarks.interleave import interleaved
-from benchmarks.modes import MODES, STATEMENT, Mode, Switch, switched
+from benchmarks.commit_modes import MODES, STATEMENT, Mode, Switch, switched
 from benchmarks.result import Result
 from harness.cluster import Cluster
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "price_of_safety"
 CLIENTS = (1, 8, 32)
@@ -46,7 +46,7 @@ class _Measured:
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
-    cluster.mend()
+    cluster.repair()
     primary = cluster.primary()
     member = next(m for m in cluster.access.members if m.name == primary.name)
     others = [m.name for m in cluster.access.members if m.name != primary.name]
@@ -67,7 +67,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
                     one.outcomes.append(outcome)
                     one.conditions.append(watch.condition)
                     one.syncs.append((switch.syncs() - syncs) / max(outcome.commits, 1))
-                    say(
+                    log_progress(
                         f"{NAME} {number + 1}/{runs} {mode.name} {count}: {outcome.throughput:.0f}/s,"
                         f" client {outcome.cpu:.0%} of a core"
                     )

@@ -8,7 +8,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 
 from harness.cluster import Cluster
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 
 def repeat(cluster: Cluster, name: str, runs: int, once: Callable[[], str]) -> tuple[list[Condition], list[str]]:
@@ -20,13 +20,13 @@ def repeat(cluster: Cluster, name: str, runs: int, once: Callable[[], str]) -> t
     conditions: list[Condition] = []
     notes: list[str] = []
     while len(conditions) < runs:
-        cluster.mend()
+        cluster.repair()
         try:
             with Watch() as watch:
                 measured = once()
         except HaError as error:
             notes.append(f"not counted: {error}")
-            say(f"{name}: {notes[-1]}")
+            log_progress(f"{name}: {notes[-1]}")
             if len(notes) > max(runs // 4, 1):
                 raise
             cluster.end_applications()
@@ -34,6 +34,6 @@ def repeat(cluster: Cluster, name: str, runs: int, once: Callable[[], str]) -> t
         finally:
             cluster.hosts.revive()
         conditions.append(watch.condition)
-        say(f"{name} {len(conditions)}/{runs}: {measured}; load {watch.condition.load:.1f}")
-    cluster.mend()
+        log_progress(f"{name} {len(conditions)}/{runs}: {measured}; load {watch.condition.load:.1f}")
+    cluster.repair()
     return conditions, notes

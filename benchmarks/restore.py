@@ -21,7 +21,7 @@ from harness.backup_host import HOST, Backups, backed_up, install_mydumper, sour
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 from harness.side_server import Server, running
 
 NAME = "restore"
@@ -69,7 +69,7 @@ class _Bench:
             found = self._backups.do(job, **options)
         self._backups.do("remove")
         self._conditions.append(watch.condition)
-        say(f"{NAME}: {job} {options}: {found['seconds']:.1f} s {found.get('phases', '')}")
+        log_progress(f"{NAME}: {job} {options}: {found['seconds']:.1f} s {found.get('phases', '')}")
         return found
 
     def _result(

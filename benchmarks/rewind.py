@@ -23,14 +23,14 @@ from benchmarks import session as benchmark_session
 from benchmarks.figures import Series
 from benchmarks.result import Result
 from drills.comeback import rewind as drill
-from drills.comeback import work
+from drills.comeback import workload
 from drills.comeback.stage import Stage
 from drills.errors import DrillError
 from harness import manager
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "rewind"
 SIZES: tuple[int, ...] = (50, 200, 800)
@@ -48,13 +48,13 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
 
 def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Sequence[Result]:
     """:param sizes: megabytes, the smallest first."""
-    cluster.mend()
+    cluster.repair()
     version = cluster.primary().version
     found: dict[int, list[float]] = {}
     started: dict[int, list[float]] = {}
     conditions: dict[int, list[Condition]] = {}
     started_at = time.time()
-    with manager.kept_out(cluster), ballast.dropped_afterwards(cluster):
+    with manager.manager_paused(cluster), ballast.dropped_afterwards(cluster):
         for size in sorted(sizes):
             ballast.fill(cluster, size)
             for number in range(runs):
@@ -63,7 +63,7 @@ def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Sequence[Resul
                 found.setdefault(size, []).append(seconds)
                 started.setdefault(size, []).append(up)
                 conditions.setdefault(size, []).append(watch.condition)
-                say(f"{NAME} {size} MB, {number + 1}/{runs}: verified after {seconds:.2f} s (mysqld ready {up:.2f} s)")
+                log_progress(f"{NAME} {size} MB, {number + 1}/{runs}: verified after {seconds:.2f} s (mysqld ready {up:.2f} s)")
     results = [
         Result(
             f"{NAME}_{size}",
@@ -102,7 +102,7 @@ def _sample(cluster: Cluster) -> tuple[float, float]:
     stage = Stage(cluster)
     try:
         stage.rows()
-        drill.waiting(stage, work.inserts(WAITING))
+        drill.waiting(stage, workload.inserts(WAITING))
         stage.fail_over()
         stage.heal()
         stage.start()

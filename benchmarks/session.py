@@ -12,7 +12,7 @@ from benchmarks.result import Result, table
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.paths import RESULTS
-from harness.progress import say
+from harness.progress import log_progress
 from lab.errors import LabError
 
 Benchmark = Callable[[Cluster], Iterable[Result]]
@@ -25,10 +25,10 @@ def run_benchmarks(benchmarks: Sequence[Benchmark]) -> int:
     try:
         return _run_all(benchmarks)
     except (HarnessError, HaError, LabError) as error:
-        say(f"{type(error).__name__}: {error}")
+        log_progress(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
-        say("interrupted; the cluster was restored")
+        log_progress("interrupted; the cluster was restored")
         return 130
 
 
@@ -39,7 +39,7 @@ def _run_all(benchmarks: Sequence[Benchmark]) -> int:
     try:
         for benchmark in benchmarks:
             for result in benchmark(cluster):
-                say(f"written: {result.write(RESULTS)}")
+                log_progress(f"written: {result.write(RESULTS)}")
                 documents.append(result.as_dict())
                 failed += [result.name] if result.failed else []
     except KeyboardInterrupt:
@@ -49,7 +49,7 @@ def _run_all(benchmarks: Sequence[Benchmark]) -> int:
     finally:
         if documents:
             print(table(documents))
-        cluster.mend()
+        cluster.repair()
     for name in failed:
-        say(f"{name} FAILED: see its result file")
+        log_progress(f"{name} FAILED: see its result file")
     return 1 if failed else 0

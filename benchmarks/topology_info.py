@@ -24,7 +24,7 @@ from benchmarks.result import Result
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 TARGET = 2.0
 _WITHIN = 30.0
@@ -59,7 +59,7 @@ def over(count: int) -> Callable[[Cluster, int, bool], Sequence[Result]]:
             measured["over_slowest_alone"].append(timing.elapsed / alone)
             conditions.append(watch.condition)
         ratios = Series("ratio", tuple(measured.pop("ratio")))
-        say(f"{names(count)}: {ratios.median:.2f}")
+        log_progress(f"{names(count)}: {ratios.median:.2f}")
         phases = {
             name: Series("ratio" if name == "over_slowest_alone" else "ms", tuple(samples))
             for name, samples in measured.items()

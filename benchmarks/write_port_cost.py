@@ -24,7 +24,7 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
 from harness.manager import APPLICATION_HOST
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "write_port_cost"
 TARGET_PERCENT = 2.0
@@ -41,7 +41,7 @@ def loss(direct: Sequence[float], through: Sequence[float]) -> tuple[float, floa
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     """:raises HarnessError: the primary has no write port."""
-    cluster.mend()
+    cluster.repair()
     access, primary = cluster.access, cluster.primary()
     if primary.name not in access.write_ports:
         raise HarnessError(f"{primary.name} has no write port; run: LAB_HAPROXY=yes make managed")
@@ -68,7 +68,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
                             samples[name].append(clients[name].insert(SECONDS, statement).throughput)
                 conditions.append(watch.condition)
                 percent, error = loss(samples[MYSQL_PORT], samples[WRITE_PORT])
-                say(f"{NAME}_{workload} {number + 1}/{runs}: {percent:.1f} % so far, standard error {error:.1f}")
+                log_progress(f"{NAME}_{workload} {number + 1}/{runs}: {percent:.1f} % so far, standard error {error:.1f}")
             percent, error = loss(samples[MYSQL_PORT], samples[WRITE_PORT])
             phases = {name: Series("1/s", tuple(values), HIGHER) for name, values in samples.items()}
             yield Result(

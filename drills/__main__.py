@@ -32,7 +32,7 @@ from drills.unattended import run as unattended
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import Hosts
-from harness.progress import say
+from harness.progress import log_progress
 from lab.errors import LabError
 
 
@@ -218,10 +218,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
             cluster, chosen, options.repeat, seed, options.driver, options.run_seed, megabytes=options.megabytes
         )
     except (HarnessError, DrillError, HaError, LabError) as error:
-        say(f"{type(error).__name__}: {error}")
+        log_progress(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
-        say("interrupted; the faults are healed, and the next session repairs the cluster")
+        log_progress("interrupted; the faults are healed, and the next session repairs the cluster")
         return 130
 
 

@@ -9,7 +9,7 @@
 
 Result: {"report": ...} (``failover.report.Report``) or {"error": {"code", "message", "next_step", "evidence"}}. A
 process that killed itself prints nothing. The connection settings are those that the session's runner read from Ansible
-(``access.known``).
+(``access.read_cached``).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from harness import access
 
 
 def act(order: dict[str, Any]) -> dict[str, Any]:
-    reach = access.known()
+    reach = access.read_cached()
     if order["point"]:
         os.environ[faults.VARIABLE] = order["point"]
     try:

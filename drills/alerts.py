@@ -156,8 +156,8 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
     name, hosts, primary = cluster.access.cluster, cluster.hosts, cluster.primary().name
     replicas = [each.name for each in cluster.access.members if each.name != primary]
     _BackupHost.catalogue = _catalogue(name, unhealthy=False)
-    with manager.kept_out(cluster), contextlib.ExitStack() as stack:
-        stack.callback(cluster.mend)
+    with manager.manager_paused(cluster), contextlib.ExitStack() as stack:
+        stack.callback(cluster.repair)
         stack.callback(hosts.heal)
         stage = _Stage(cluster, stack)
         quiet = 'mysql_ha_backup_promise unless on () ALERTS{alertstate="firing"}'

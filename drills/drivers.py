@@ -197,7 +197,7 @@ class Procedure:
             self.begin(Act())
 
     def status(self) -> str:
-        _observation, diagnosis = self._cluster.look()
+        _observation, diagnosis = self._cluster.observe()
         return f"{diagnosis.verdict}: {'; '.join(diagnosis.reasons)}"
 
     def _joined(self, within: float) -> None:

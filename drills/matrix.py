@@ -15,7 +15,7 @@ from drills.run import Run, log_result
 from drills.steps import HAPROXY, VIP, WRITE_PORT, Scenario
 from harness.access import Access
 from harness.cluster import Cluster
-from harness.progress import say
+from harness.progress import log_progress
 
 
 def features(reach: Access) -> set[str]:
@@ -38,7 +38,7 @@ def run(
     skipped = {one.name: reason for one in scenarios if (reason := one.does_not_apply(present))}
     scenarios = [one for one in scenarios if one.name not in skipped]
     for name, reason in skipped.items():
-        say(f"{name}: does not apply; {reason}")
+        log_progress(f"{name}: does not apply; {reason}")
     if not scenarios:
         raise DrillError(
             "no scenario applies to this cluster; LAB_ROUTED and LAB_HAPROXY choose another (lab/README.md)"
@@ -46,7 +46,7 @@ def run(
     RESULTS.mkdir(parents=True, exist_ok=True)
     driver = choose(wanted, cluster, RESULTS, JOURNALS)
     version = cluster.primary().version
-    say(f"{len(scenarios)} scenarios, {repeat} time(s) each; seed {seed}; driver {driver.name}")
+    log_progress(f"{len(scenarios)} scenarios, {repeat} time(s) each; seed {seed}; driver {driver.name}")
     results: list[dict[str, Any]] = []
     began_at = time.time()
     for number in range(repeat):
@@ -70,8 +70,8 @@ def run(
             if found["violations"]:
                 # The evidence is kept; the next run starts from a healthy cluster.
                 cluster.hosts.heal()
-                cluster.mend()
+                cluster.repair()
     failed = sum(bool(found["violations"]) for found in results)
-    say(f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}")
-    say(f"written: {RESULTS / 'report.json'} and report.html")
+    log_progress(f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}")
+    log_progress(f"written: {RESULTS / 'report.json'} and report.html")
     return 1 if failed else 0

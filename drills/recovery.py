@@ -68,7 +68,7 @@ def bring_back(cluster: Cluster, since: float) -> Returned:
     paths: dict[str, str] = {}
     while time.monotonic() < ends:
         try:
-            observation, diagnosis = cluster.look()
+            observation, diagnosis = cluster.observe()
             unreachable = sorted(set(observation.answers) - set(observation.states))
             if unreachable:
                 why = f"{', '.join(unreachable)} did not respond"
@@ -85,7 +85,7 @@ def bring_back(cluster: Cluster, since: float) -> Returned:
                 return Returned(diagnosis.primary, diagnosis.primary_uuid, errant, manifests, frozenset(rewound))
             else:
                 why = f"{diagnosis.verdict}: {'; '.join(diagnosis.reasons)}"
-                cluster.fence_strangers(diagnosis)
+                cluster.restart_old_primaries(diagnosis)
                 for server, gtids in diagnosis.errant.items():
                     errant[server] = str(gtids)
                     paths[server] = archive(cluster, server, str(gtids))
@@ -121,7 +121,7 @@ def _rewound(cluster: Cluster, primary: str, since: float) -> dict[str, tuple[st
         f" AND detail NOT LIKE 'cloned%' AND written_at >= FROM_UNIXTIME({since:f})"
     )
     rows = cluster.hosts.run(primary, "mysql", "-N", "-B", "-e", ask).splitlines()
-    observation, _diagnosis = cluster.look()
+    observation, _diagnosis = cluster.observe()
     found = {}
     for row in rows:
         uuid, gtids, path = row.split("\t")

@@ -13,7 +13,7 @@ from drills.comeback.stage import RUN_ERRORS
 from drills.programs import frame
 from drills.two_phase.run import RESULTS
 from harness.machine import Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 
 def run_case(
@@ -26,9 +26,9 @@ def run_case(
         except RUN_ERRORS as error:
             checks, facts = [trouble(f"{type(error).__name__}: {error}")], {}
     seconds = round(time.monotonic() - began, 1)
-    say(f"{name}: {seconds} s")
+    log_progress(f"{name}: {seconds} s")
     for found in checks:
-        say(f"  {'ok  ' if found['holds'] else 'FAIL'} {titles[found['name']]}: {found['said']}")
+        log_progress(f"  {'ok  ' if found['holds'] else 'FAIL'} {titles[found['name']]}: {found['said']}")
     return {"case": name, "seconds": seconds, "condition": watch.condition.as_dict(), "checks": checks, "facts": facts}
 
 
@@ -40,7 +40,7 @@ def write_report(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str],
     about = {"asked": [each["case"] for each in rounds], "settings": {}, "mutant": "", **about}
     found = reports.document(rounds, titles=titles, ended_at=time.time(), **about)
     reports.write(found, RESULTS, render)
-    say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 

@@ -18,7 +18,7 @@ from harness.access import Endpoint
 from harness.cluster import Cluster
 from harness.haproxy import WRITER, HAProxy
 from harness.manager import Manager
-from harness.progress import say
+from harness.progress import log_progress
 from lab.config import CHECKOUT
 
 REPORTS = CHECKOUT / "build" / "drill"
@@ -82,7 +82,7 @@ def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
     manager = Manager(cluster, by=BY)
     manager.ready(cluster.primary().name)
     scenario, directory = BY_NAME[name], RESULTS / f"{name}-{mutant or 1}"
-    say(f"{name}: {scenario.description}" + (f"; mutant {mutant}: the drill must fail" if mutant else ""))
+    log_progress(f"{name}: {scenario.description}" + (f"; mutant {mutant}: the drill must fail" if mutant else ""))
     drawn = plan.draw(scenario, seed, driver=MANAGER)
     found = Run(cluster, driver, drawn, directory, mutant=DRILLS[name].get(mutant)).go()
 
@@ -92,12 +92,12 @@ def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
         shutil.copy(file, REPORTS)
     report = json.loads((directory / "report.json").read_text())
     for finding in (*report.get("invariants", ()), *report.get("conditions", ())):
-        say(f"{'ok  ' if finding['holds'] else 'FAIL'} {finding['name']}: {finding['evidence']}")
+        log_progress(f"{'ok  ' if finding['holds'] else 'FAIL'} {finding['name']}: {finding['evidence']}")
     log_result(found, again=f"make drill SCENARIO={name} SEED={seed}" + (f" MUTANT={mutant}" if mutant else ""))
 
     if found["violations"]:
         cluster.hosts.heal()
-    cluster.mend()
+    cluster.repair()
     manager.ready(cluster.primary().name)
-    say("the cluster is whole, and the manager is ready for the next failover")
+    log_progress("the cluster is whole, and the manager is ready for the next failover")
     return 1 if found["violations"] else 0

@@ -52,7 +52,7 @@ from harness.haproxy import HAProxy
 from harness.hosts import KILLED
 from harness.machine import Watch
 from harness.program import Program
-from harness.progress import say
+from harness.progress import log_progress
 from harness.writer import Writer
 from lab import faults
 from lab.errors import LabError
@@ -130,7 +130,7 @@ class Run:
         old = self._cluster.primary()
         replicas = [member.name for member in self._cluster.access.members if member.name != old.name]
         self._old = old
-        self._uuids = {name: state.server_uuid for name, state in self._cluster.look()[0].states.items()}
+        self._uuids = {name: state.server_uuid for name, state in self._cluster.observe()[0].states.items()}
         self._parts = self._plan.parts(old.name, replicas)
         prefix = self._cluster.hosts.network_of(self._parts[APPLICATION])
         observer = self._observer(prefix)
@@ -250,7 +250,7 @@ class Run:
     def _elected_host(self) -> str:
         """Return the elected server: the one, other than the old primary, that no longer has a replication source."""
         if not self._elected:
-            observation, _diagnosis = self._cluster.look()
+            observation, _diagnosis = self._cluster.observe()
             alone = [
                 name
                 for name, state in observation.states.items()
@@ -335,7 +335,7 @@ class Run:
             self._findings.append(Finding("woken_primary_fenced", False, str(error)))
 
     def _state(self, name: str) -> ServerState | None:
-        observation, _diagnosis = self._cluster.look()
+        observation, _diagnosis = self._cluster.observe()
         return observation.states.get(name)
 
     def _until(self, condition: Any, within: float, what: str) -> None:
@@ -484,11 +484,11 @@ def log_result(found: Mapping[str, Any], again: str) -> None:
     """Log a one-line result; for a violation, also the reasons and the command that replays the run."""
     outage = "-" if found["outage_ms"] is None else f"{found['outage_ms']:.0f} ms"
     verdict = "VIOLATION" if found["violations"] else "pass"
-    say(
+    log_progress(
         f"{found['scenario']}: {verdict}; {', then '.join(found['outcome']) or 'no outcome'}; lost {found['lost']} of "
         f"{found['acknowledged']}; outage {outage}; {found['seconds']} s; seed {found['seed']}"
     )
     if found["violations"]:
         for reason in found["violations"]:
-            say(f"    {reason}")
-        say(f"    evidence in {found['directory']}; to replay: {again} DRIVER={found['driver']}")
+            log_progress(f"    {reason}")
+        log_progress(f"    evidence in {found['directory']}; to replay: {again} DRIVER={found['driver']}")

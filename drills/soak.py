@@ -41,7 +41,7 @@ from drills.steps import (
     Step,
 )
 from harness.cluster import Cluster
-from harness.progress import say
+from harness.progress import log_progress
 
 REPLICAS = (REPLICA_1, REPLICA_2)
 HEALED_BEFORE_ACTING = 0.4
@@ -141,26 +141,26 @@ def run(cluster: Cluster, minutes: float, seed: int, wanted: str, round_seed: in
     """Run the soak test and return the exit status: 0 if it reached the time limit without a violation."""
     RESULTS.mkdir(parents=True, exist_ok=True)
     driver = choose(wanted, cluster, RESULTS, JOURNALS)
-    say(f"soak for {minutes:g} minutes; seed {seed}; driver {driver.name}")
+    log_progress(f"soak for {minutes:g} minutes; seed {seed}; driver {driver.name}")
     began = time.monotonic()
     results: list[dict[str, Any]] = []
     while True:
         number = len(results) + 1
         one_seed = plan.seed_of(seed, "soak", number) if round_seed is None else round_seed
         scenario = draw(one_seed, f"soak-{number}")
-        say(f"round {number}: {scenario.description}")
+        log_progress(f"round {number}: {scenario.description}")
         drawn = plan.draw(scenario, one_seed, driver=driver.name)
         found = Run(cluster, driver, drawn, RESULTS / scenario.name).go()
         log_result(found, again=f"make soak ROUND_SEED={one_seed}")
         results.append({**found, "description": scenario.description})
         drill_common.write_file(str(RESULTS / "soak.json"), json.dumps(document(results, seed, driver.name)) + "\n")
         if found["violations"]:
-            say(f"the plan, in full: {drawn}")
+            log_progress(f"the plan, in full: {drawn}")
             return 1
         shutil.rmtree(RESULTS / scenario.name)
         if round_seed is not None or time.monotonic() - began > minutes * 60:
             break
-    say(f"{len(results)} rounds, no violation; seed {seed}; {document(results, seed, driver.name)['outcomes']}")
+    log_progress(f"{len(results)} rounds, no violation; seed {seed}; {document(results, seed, driver.name)['outcomes']}")
     return 0
 
 

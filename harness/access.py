@@ -86,10 +86,10 @@ def read() -> Access:
     """
     WORK.mkdir(mode=0o700, parents=True, exist_ok=True)
     play("access.yml", bench_access=str(_DOCUMENT), bench_ca=str(_CA))
-    return known()
+    return read_cached()
 
 
-def known() -> Access:
+def read_cached() -> Access:
     """Return the details cached by the last ``read``, for use by other processes of the same run.
 
     :raises HarnessError: nothing is cached, or the inventory is not a lab.

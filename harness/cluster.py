@@ -32,9 +32,9 @@ from harness.access import Access, Endpoint
 from harness.errors import HarnessError
 from harness.hosts import KILLED, Hosts
 from harness.paths import WORK
-from harness.probe import greets
+from harness.probe import mysql_responds
 
-MEND_SECONDS = 180.0
+REPAIR_SECONDS = 180.0
 _VERIFIED_SECONDS = 60.0
 """Verifying a rewound server takes less time than this."""
 _POLL_INTERVAL = 0.5
@@ -50,13 +50,13 @@ class Cluster:
     @classmethod
     def open(cls) -> Cluster:
         cluster = cls(access.read(), Hosts())
-        writer.forget()
-        cluster.mend()
+        writer.remove_old_logs()
+        cluster.repair()
         cluster._ensure_writer_account()
         return cluster
 
     # --- observation -------------------------------------------------------------------------------------------------
-    def look(self) -> tuple[Observation, Diagnosis]:
+    def observe(self) -> tuple[Observation, Diagnosis]:
         pool = Members(self.access.members, self.access.admin)
         try:
             observation = pool.observe(within=5.0)
@@ -86,7 +86,7 @@ class Cluster:
 
         :raises HarnessError: the cluster is not lossless.
         """
-        observation, diagnosis = self.look()
+        observation, diagnosis = self.observe()
         if diagnosis.verdict != LOSSLESS or diagnosis.primary is None:
             raise HarnessError(f"the cluster is {diagnosis.verdict}: {'; '.join(diagnosis.reasons)}")
         return observation.states[diagnosis.primary]
@@ -107,24 +107,24 @@ class Cluster:
     def write_port_open(self, name: str) -> bool:
         """Return whether that host accepts a connection from this machine on its write port."""
         member = next(member for member in self.access.members if member.name == name)
-        return greets(Endpoint(member.host, self.access.write_ports[name]))
+        return mysql_responds(Endpoint(member.host, self.access.write_ports[name]))
 
-    def holds_address(self, name: str) -> bool:
+    def holds_vip(self, name: str) -> bool:
         """Return whether that host holds the VIP, according to its keeper's status file."""
         entries: dict[str, dict[str, Any]] = self.keeper_status(name).get("addresses", {})
         return any(
             entry["holding"] for address, entry in entries.items() if address.partition("/")[0] == self.access.address
         )
 
-    def address_taking(self, name: str, since: float) -> keeper.Taking | None:
+    def vip_acquisition(self, name: str, since: float) -> keeper.Acquisition | None:
         """Return when that host's keeper acquired the VIP (without a VIP: the write port) after Unix time ``since``."""
         journal = keeper.lines(self.hosts.run(name, *keeper.command(since)))
         if self.access.address:
-            return keeper.taking(journal, self.access.address)
-        return keeper.opening(journal, self.access.write_ports[name])
+            return keeper.vip_acquisition(journal, self.access.address)
+        return keeper.write_port_opening(journal, self.access.write_ports[name])
 
     # --- repair ------------------------------------------------------------------------------------------------------
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Repair the cluster from any state: every server runs, replicates and acknowledges, and the VIP is assigned.
 
         Because this is a lab, servers with errant transactions are cloned. So are rewound servers that stay unverified
@@ -134,31 +134,31 @@ class Cluster:
         """
         self.hosts.revive()
         began = time.monotonic()
-        deadline = began + MEND_SECONDS
+        deadline = began + REPAIR_SECONDS
         problem = ""
         while True:
             try:
-                observation, diagnosis = self.look()
+                observation, diagnosis = self.observe()
                 missing = self.not_acknowledging(observation)
                 lossless = diagnosis.verdict == LOSSLESS and not missing
                 reasons = [*diagnosis.reasons, *(f"{name} not registered" for name in missing)]
                 if lossless and diagnosis.primary:
-                    unreached = self.unreached(diagnosis.primary)
-                    if not unreached:
+                    unreachable_reason = self.unreachable_reason(diagnosis.primary)
+                    if not unreachable_reason:
                         return
-                    reasons.append(unreached)
+                    reasons.append(unreachable_reason)
                 problem = f"{diagnosis.verdict}: {'; '.join(reasons)}"
-                self.fence_strangers(diagnosis)
+                self.restart_old_primaries(diagnosis)
                 self._reset_sync_relay_log(observation)
                 unverified = missing if time.monotonic() > began + _VERIFIED_SECONDS else []
                 self.converge(frozenset(diagnosis.errant) | frozenset(unverified) - {diagnosis.primary or ""})
             except HaError as error:
                 problem = str(error)
             if time.monotonic() > deadline:
-                raise HarnessError(f"the cluster is not lossless after {MEND_SECONDS:g} s: {problem}")
+                raise HarnessError(f"the cluster is not lossless after {REPAIR_SECONDS:g} s: {problem}")
             time.sleep(_POLL_INTERVAL)
 
-    def fence_strangers(self, diagnosis: Diagnosis) -> None:
+    def restart_old_primaries(self, diagnosis: Diagnosis) -> None:
         """Kill an old primary that has resumed, so that it restarts read-only.
 
         Either it accepts writes that no replica acknowledges, or its keeper has fenced it, which only a restart undoes
@@ -199,19 +199,19 @@ class Cluster:
                 with self.session(name) as session:
                     session.execute("SET GLOBAL sync_relay_log = %s", (int(expected),), within=10.0)
 
-    def unreached(self, primary: str) -> str:
+    def unreachable_reason(self, primary: str) -> str:
         """Return why applications cannot reach the primary by the VIP, write port or HAProxy; empty if they can."""
         reach = self.access
-        if reach.address and not self.holds_address(primary):
+        if reach.address and not self.holds_vip(primary):
             return f"{primary} does not hold the VIP"
         if primary in reach.write_ports and not self.write_port_open(primary):
             return f"the write port of {primary} is closed"
-        if reach.haproxy_writer and not greets(reach.haproxy_writer):
+        if reach.haproxy_writer and not mysql_responds(reach.haproxy_writer):
             return "no server answers on HAProxy's writer port"
         return ""
 
     def reached(self, primary: str) -> bool:
-        return not self.unreached(primary)
+        return not self.unreachable_reason(primary)
 
     def end_applications(self) -> None:
         """Close every connection made through the VIP on all hosts, including those whose client is gone.

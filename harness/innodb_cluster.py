@@ -20,7 +20,7 @@ from harness.errors import HarnessError
 from harness.hosts import Hosts
 from harness.manager import APPLICATION_HOST
 from harness.paths import WORK
-from harness.progress import say
+from harness.progress import log_progress
 from harness.writer import Writer
 from lab.process import wait_until
 
@@ -37,12 +37,12 @@ def is_deployed(hosts: Hosts) -> bool:
 def deploy() -> None:
     """Deploy InnoDB Cluster and Router on new hosts, or migrate from semi-sync."""
     for playbook in ("innodb_cluster", "router"):
-        say(f"running playbook {playbook}")
+        log_progress(f"running playbook {playbook}")
         access.play(f"lossless.mysql_ha.{playbook}", mysql_ha_innodb_cluster=True, mysql_ha_migrate=True)
 
 
 def dissolve() -> None:
-    say("running playbook dissolve_cluster")
+    log_progress("running playbook dissolve_cluster")
     access.play("lossless.mysql_ha.dissolve_cluster")
 
 
@@ -64,7 +64,7 @@ class InnoDBCluster:
         if not (routes and is_deployed(hosts)):
             deploy()
         cluster = cls(access.read(), hosts)
-        cluster.mend()
+        cluster.repair()
         access.play("account.yml", bench_primary=cluster.primary()[0])
         return cluster
 
@@ -72,29 +72,29 @@ class InnoDBCluster:
         desired = DesiredState(state, ca=self.access.replication.ca, **options)
         return run.converge(self._cluster, desired, ExecutionOptions(self.access.replication.password))
 
-    def look(self) -> status.Status:
+    def observe(self) -> status.Status:
         return run.read_status(self._cluster, within=3.0)
 
     def primary(self) -> tuple[str, str]:
         """Return the primary's name and server UUID."""
-        found = self.look().primary
+        found = self.observe().primary
         if found is None or found.peer is None:
             raise HarnessError("the group has no primary")
         return found.name, found.peer.server_uuid
 
     def secondaries(self) -> list[str]:
-        return [each.name for each in self.look().rows if each.role != "PRIMARY"]
+        return [each.name for each in self.observe().rows if each.role != "PRIMARY"]
 
     def until(self, state: str) -> None:
         """Wait, without intervening, until the group reaches ``state``."""
 
         def state_reached() -> bool:
-            found = self.look()
+            found = self.observe()
             return found.state == state and not (state == status.OK and found.reasons)
 
-        wait_until(state_reached, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.look().reasons), every=0.5)
+        wait_until(state_reached, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.observe().reasons), every=0.5)
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         self.hosts.heal()
         self.converge(RECOVERED)
         self.converge(mode="single_primary")

@@ -18,7 +18,7 @@ class Line:
 
 
 @dataclass(frozen=True)
-class Taking:
+class Acquisition:
     """When the keeper learned that its server is primary (``candidate_at``) and acquired the VIP (``taken_at``)."""
 
     candidate_at: float
@@ -37,21 +37,21 @@ def lines(text: str) -> list[Line]:
     return [Line(int(entry["__REALTIME_TIMESTAMP"]) / 1e6, str(entry["MESSAGE"])) for entry in found]
 
 
-def taking(journal: Sequence[Line], address: str) -> Taking | None:
+def vip_acquisition(journal: Sequence[Line], address: str) -> Acquisition | None:
     """Return the first acquisition of the VIP in these journal lines, or None."""
     return _first(journal, f"{address} taken")
 
 
-def opening(journal: Sequence[Line], port: int) -> Taking | None:
+def write_port_opening(journal: Sequence[Line], port: int) -> Acquisition | None:
     """Return the first opening of the write port in these journal lines, or None."""
     return _first(journal, f"write port {port} opened")
 
 
-def _first(journal: Sequence[Line], start: str) -> Taking | None:
+def _first(journal: Sequence[Line], start: str) -> Acquisition | None:
     candidate_at = None
     for line in journal:
         if line.text.startswith("candidate:") and candidate_at is None:
             candidate_at = line.at
         if line.text.startswith(start):
-            return Taking(line.at if candidate_at is None else candidate_at, line.at)
+            return Acquisition(line.at if candidate_at is None else candidate_at, line.at)
     return None

@@ -28,7 +28,7 @@ READY_SECONDS = 60.0
 _POLL_INTERVAL = 0.3
 
 
-def never(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
+def refuse_failover(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
     """Refuse to fail over; replaces the failover procedure in a monitor-only manager.
 
     :raises HaError: always.
@@ -36,7 +36,7 @@ def never(config: ClusterConfig, request: Request, journal: str, run_id: str, si
     raise HaError("only_watching", f"{config.name}: a benchmark's manager is monitor-only and never fails over")
 
 
-def watching(reach: Access, name: str, tick: float = Timing.tick) -> ClusterConfig:
+def monitor_only_config(reach: Access, name: str, tick: float = Timing.tick) -> ClusterConfig:
     """Return a dry-run manager configuration for the lab cluster under another name."""
     rules = Rules(dry_run=True)
     return ClusterConfig(name, reach.members, reach.admin, reach.replication, Timing(tick=tick), rules)
@@ -63,7 +63,7 @@ def until_healthy(watching: InProcessManager, count: int, within: float) -> None
 
 
 @contextmanager
-def kept_out(cluster: Cluster) -> Iterator[None]:
+def manager_paused(cluster: Cluster) -> Iterator[None]:
     """Pause the deployed manager, if there is one, for the duration of the block."""
     if not deployed(cluster):
         yield
@@ -179,10 +179,10 @@ class Manager:
 
     def report_as_written(self, entry: Mapping[str, Any]) -> dict[str, Any]:
         """Return the report as a plain dictionary, which works for any version of the collection."""
-        return reported(self._cluster.hosts.run(CONTROL_HOST, "cat", str(entry["journal"])))
+        return parse_journal_report(self._cluster.hosts.run(CONTROL_HOST, "cat", str(entry["journal"])))
 
 
-def reported(journal: str) -> dict[str, Any]:
+def parse_journal_report(journal: str) -> dict[str, Any]:
     """Return the report at the end of a failover journal (JSON lines).
 
     :raises HarnessError: the journal has no report.

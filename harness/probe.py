@@ -7,7 +7,7 @@ import socket
 from harness.access import Endpoint
 
 
-def greets(endpoint: Endpoint, within: float = 2.0) -> bool:
+def mysql_responds(endpoint: Endpoint, within: float = 2.0) -> bool:
     """Return whether the server's handshake arrives. A load balancer without a backend accepts and then closes."""
     try:
         with socket.create_connection(endpoint, timeout=within) as connection:

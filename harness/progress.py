@@ -6,6 +6,6 @@ import sys
 import time
 
 
-def say(text: str) -> None:
+def log_progress(text: str) -> None:
     sys.stderr.write(f"[bench {time.strftime('%T')}] {text}\n")
     sys.stderr.flush()

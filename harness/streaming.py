@@ -29,7 +29,7 @@ _LOGIN_BYTES = 6000
 
 
 @dataclass(frozen=True)
-class Used:
+class ResourceUsage:
     """CPU seconds and peak memory in bytes that a process has used so far."""
 
     seconds: float
@@ -94,7 +94,7 @@ class Service:
         """Return whether all these GTIDs are flushed to disk."""
         return GtidSet.parse(gtids) <= self.durable
 
-    def used(self) -> Used:
+    def used(self) -> ResourceUsage:
         """Return the archiver's resource usage.
 
         :raises HarnessError: it is not running.
@@ -104,7 +104,7 @@ class Service:
         place = Path("/proc") / str(self._process.pid)
         user, system = (place / "stat").read_text().rpartition(")")[2].split()[11:13]
         peak = next(line for line in (place / "status").read_text().splitlines() if line.startswith("VmHWM:"))
-        return Used((int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(peak.split()[1]) * 1024)
+        return ResourceUsage((int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(peak.split()[1]) * 1024)
 
     @property
     def had(self) -> GtidSet:
@@ -124,7 +124,7 @@ class Service:
         yield from sorted((self.directory / "stream").glob("0*/*"))
 
 
-class Wire:
+class BreakingProxy:
     """A TCP proxy that breaks ``cuts`` connections after a random number of bytes: usually few, at most about 200 KB.
 
     While ``spares`` is true, forwarded bytes do not count towards the limit.
@@ -183,8 +183,8 @@ class Wire:
 
 
 @contextmanager
-def wire(host: str, port: int, seed: int, cuts: int) -> Iterator[Wire]:
-    made = Wire(host, port, seed, cuts)
+def breaking_proxy(host: str, port: int, seed: int, cuts: int) -> Iterator[BreakingProxy]:
+    made = BreakingProxy(host, port, seed, cuts)
     try:
         yield made
     finally:

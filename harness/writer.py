@@ -20,7 +20,7 @@ KEPT, FRESH, PAUSE_MS = 8, 2, 50
 most 200 transactions per second, a load that causes no replication lag."""
 
 
-def forget() -> None:
+def remove_old_logs() -> None:
     """Remove the writer directories of earlier runs."""
     for directory in WORK.glob(f"{_PREFIX}*"):
         shutil.rmtree(directory)

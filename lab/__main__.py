@@ -12,7 +12,7 @@ import docker.errors
 
 from lab import collection_tree, config, engine, faults, hosts, image, inventory, verdict
 from lab.errors import LabError
-from lab.progress import say
+from lab.progress import log_progress
 
 
 def up(args: argparse.Namespace, conf: config.Config) -> int:
@@ -24,7 +24,7 @@ def up(args: argparse.Namespace, conf: config.Config) -> int:
 
 def start_engine(args: argparse.Namespace, conf: config.Config) -> int:
     client = engine.ensure()
-    say(f"Docker engine {client.version()['Version']} is running")
+    log_progress(f"Docker engine {client.version()['Version']} is running")
     return 0
 
 
@@ -40,7 +40,7 @@ def down(args: argparse.Namespace, conf: config.Config) -> int:
         hosts.down(client, lab)
         lab.inventory.unlink(missing_ok=True)
     for name in hosts.labs(client, conf):
-        say(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
+        log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
     if args.command == "purge":
         image.purge(client)
     client.close()
@@ -52,7 +52,7 @@ def status(args: argparse.Namespace, conf: config.Config) -> int:
     client = engine.require()
     others = [name for name in hosts.labs(client, conf) if name != conf.name]
     if others:
-        say(f"other labs of this checkout: {', '.join(others)}")
+        log_progress(f"other labs of this checkout: {', '.join(others)}")
     rows = hosts.status(client, conf)
     if not rows:
         raise LabError(f"lab {conf.name} has no hosts; run: make lab-up")
@@ -91,13 +91,13 @@ def fault(args: argparse.Namespace, conf: config.Config) -> int:
         table=args.table,
     )
     took = faults.inject(target, args.name)
-    say(f"{args.name} on {args.host}: in effect after {took:.2f} s; undo with: python -m lab heal {args.host}")
+    log_progress(f"{args.name} on {args.host}: in effect after {took:.2f} s; undo with: python -m lab heal {args.host}")
     return 0
 
 
 def heal(args: argparse.Namespace, conf: config.Config) -> int:
     faults.heal(faults.open_lab(conf), args.host, args.fault)
-    say(f"healed: {args.host or 'every host'}" + (f" ({args.fault})" if args.fault else ""))
+    log_progress(f"healed: {args.host or 'every host'}" + (f" ({args.fault})" if args.fault else ""))
     return 0
 
 

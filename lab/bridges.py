@@ -22,7 +22,7 @@ from lab.config import Config
 from lab.errors import LabError
 from lab.network import Addresses, Subnet
 from lab.process import run
-from lab.progress import say
+from lab.progress import log_progress
 
 
 def name_of(config: Config, subnet: Subnet) -> str:
@@ -72,7 +72,7 @@ def _existing(client: DockerClient, config: Config) -> dict[str, Network]:
 
 def _create_first(client: DockerClient, config: Config) -> Addresses:
     """Create the first network in the first free /24, with IPv6 if the engine supports it."""
-    requested = [network.wanted_subnet(config.subnet)] if config.subnet else []
+    requested = [network.parse_subnet(config.subnet)] if config.subnet else []
     candidates = requested or network.free_subnets(_taken(client))
     ipv6 = network.ula(config.name) if Path("/proc/net/if_inet6").exists() else None
     last = "no subnet is free"
@@ -83,7 +83,7 @@ def _create_first(client: DockerClient, config: Config) -> Addresses:
         except docker.errors.APIError as error:
             last = str(error.explanation)
             if ipv6 is not None and re.search("ipv6|ip6tables", last, re.IGNORECASE):
-                say(f"no IPv6 in this lab: {last}")
+                log_progress(f"no IPv6 in this lab: {last}")
                 ipv6 = None
         else:
             return where
@@ -109,7 +109,7 @@ def _create(client: DockerClient, config: Config, where: Addresses, subnet: Subn
         options["com.docker.network.bridge.name"] = f"{router.bridge_prefix(config)}{subnet.number}"
         options["com.docker.network.bridge.enable_ip_masquerade"] = "false"
     what = f"zone {subnet.zone}" if where.routed else f"network {config.name}"
-    say(f"{what}: {' and '.join(map(str, families))}")
+    log_progress(f"{what}: {' and '.join(map(str, families))}")
     client.networks.create(
         name_of(config, subnet),
         driver="bridge",

@@ -13,7 +13,7 @@ from lab.config import Config
 from lab.errors import LabError
 from lab.labels import labels, selector
 from lab.process import run
-from lab.progress import say
+from lab.progress import log_progress
 
 ROOT = Path("/var/lib/mysql-ha-lab")
 """Not under build/: tools that walk the checkout must not walk the servers' data."""
@@ -49,7 +49,7 @@ def ensure(client: DockerClient, config: Config, host: str) -> str:
     except LabError as error:
         if config.disk == "loop" or existing:
             raise
-        say(f"{host}: cannot mount a loop device ({error}); using a Docker volume, so disk_full is unavailable")
+        log_progress(f"{host}: cannot mount a loop device ({error}); using a Docker volume, so disk_full is unavailable")
         image_file(config, host).unlink(missing_ok=True)
         return _ensure_volume(client, config, host)
 

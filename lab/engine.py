@@ -19,7 +19,7 @@ from docker import DockerClient
 from lab import labels
 from lab.errors import LabError
 from lab.process import apt_install, run, wait_until
-from lab.progress import say
+from lab.progress import log_progress
 
 RUN_DIR = Path("/run/mysql-ha-lab")
 """Shared by all clones on the machine: the last lab to go down stops an engine that any lab started."""
@@ -86,16 +86,16 @@ def _install() -> None:
         if not shutil.which(program)
     ]
     if missing:
-        say(f"no Docker engine is running: installing {' and '.join(missing)}")
+        log_progress(f"no Docker engine is running: installing {' and '.join(missing)}")
         apt_install(missing)
 
 
 def _start() -> None:
     if Path("/run/systemd/system").is_dir():
-        say("starting the Docker engine (systemctl start docker)")
+        log_progress("starting the Docker engine (systemctl start docker)")
         run(["systemctl", "start", "docker"], timeout=120, hint="read: journalctl -u docker")
         return
-    say(f"starting a Docker engine (log: {LOG})")
+    log_progress(f"starting a Docker engine (log: {LOG})")
     with LOG.open("ab") as log:
         # pylint: disable=consider-using-with  # it has to outlive this process
         process = subprocess.Popen(
@@ -150,9 +150,9 @@ def stop_ours() -> None:
             others |= {c.id for c in client.containers.list(all=True, filters={"label": labels.HOST})}
             client.close()
             if others:
-                say(f"leaving the Docker engine running: it has {len(others)} other container(s)")
+                log_progress(f"leaving the Docker engine running: it has {len(others)} other container(s)")
                 return
-        say("stopping the Docker engine that the lab had started")
+        log_progress("stopping the Docker engine that the lab had started")
         os.kill(pid, signal.SIGTERM)
         wait_until(
             lambda: not _alive(pid), deadline=60, what="Docker engine shutdown", hint=f"check process {pid}; {HINT}"

@@ -16,13 +16,13 @@ import docker.errors
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import before, bridges, disks, image, installation, keys, labels
+from lab import existing_server, bridges, disks, image, installation, keys, labels
 from lab.config import ALL_HOSTS, Config
 from lab.errors import LabError
-from lab.names import own
+from lab.names import short_name
 from lab.network import Addresses
 from lab.process import wait_until
-from lab.progress import say
+from lab.progress import log_progress
 
 UNIFIED = Path("/sys/fs/cgroup/unified")
 _WITH_MYSQL = ("db", "app")
@@ -79,7 +79,7 @@ def containers(client: DockerClient, config: Config) -> list[Container]:
 
 def container(client: DockerClient, config: Config, name: str) -> Container:
     """Return the container of an existing host, given its short name or its inventory name."""
-    host = own(name)
+    host = short_name(name)
     try:
         return client.containers.get(config.container(host))
     except docker.errors.NotFound as error:
@@ -125,7 +125,7 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     """Start every host. Running hosts are left alone, unless their SSH key is lost."""
     if not config.ssh_key.exists() and containers(client, config):
         # The checkout was deleted and recreated at the same path without `make lab-down`.
-        say("found leftover hosts of this lab whose SSH key is gone: recreating them")
+        log_progress("found leftover hosts of this lab whose SSH key is gone: recreating them")
         down(client, config)
     public_key = keys.ensure(config)
     image_name = image.ensure(client, config)
@@ -147,8 +147,8 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
         with ThreadPoolExecutor(max_workers=len(users)) as pool:
             list(pool.map(lambda target: installation.use(target, execute), users))
     if config.untidy:
-        before.make(config, {host: container(client, config, host) for host in hosts}, execute)
-    say(f"{len(hosts)} hosts are up: {', '.join(hosts)}")
+        existing_server.make(config, {host: container(client, config, host) for host in hosts}, execute)
+    log_progress(f"{len(hosts)} hosts are up: {', '.join(hosts)}")
 
 
 def _expect_routes(source: Container, where: Addresses, host: str) -> None:
@@ -174,7 +174,7 @@ def _up_one(config: Config, host: str, recipe: Recipe) -> None:
         install_key(target, recipe.public_key)
     target.reload()
     if target.attrs["Config"]["Image"] != recipe.image:
-        say(f"{host} runs an older image ({target.attrs['Config']['Image']}); update with: make lab-down lab-up")
+        log_progress(f"{host} runs an older image ({target.attrs['Config']['Image']}); update with: make lab-down lab-up")
     if target.status == "paused":
         target.unpause()
     elif target.status != "running":
@@ -182,7 +182,7 @@ def _up_one(config: Config, host: str, recipe: Recipe) -> None:
             target.start()
         except docker.errors.APIError as error:
             raise LabError(f"cannot start {host}: {error.explanation}; try: make lab-down lab-up") from error
-        say(f"starting {host} ({recipe.where.host(host)})")
+        log_progress(f"starting {host} ({recipe.where.host(host)})")
 
 
 def _create(config: Config, host: str, recipe: Recipe) -> Container:
@@ -257,7 +257,7 @@ def wait_ready(client: DockerClient, config: Config, host: str, where: Addresses
     )
     if system_state(target) == "degraded":
         failed = execute(target, ["systemctl", "list-units", "--failed", "--plain", "--no-legend"], check=False)
-        say(f"{host} is up, but has failed units: {' '.join(failed.split())}")
+        log_progress(f"{host} is up, but has failed units: {' '.join(failed.split())}")
     login = [*ssh_command(config, str(where.host(host))), "-o", "ConnectTimeout=3", "true"]
 
     ssh_error = ""
@@ -292,7 +292,7 @@ def down(client: DockerClient, config: Config) -> None:
     """Remove every container, network and volume of this lab."""
     found = containers(client, config)
     if found:
-        say(f"removing {len(found)} hosts of lab {config.name}")
+        log_progress(f"removing {len(found)} hosts of lab {config.name}")
         with ThreadPoolExecutor(max_workers=len(found)) as pool:
             list(pool.map(_remove, found))
     bridges.remove(client, config)
@@ -316,4 +316,4 @@ def _remove_cgroups(config: Config) -> None:
                     directory.rmdir()
             top.rmdir()
         except OSError as error:
-            say(f"cannot remove an empty control group: {error.filename} ({error.strerror})")
+            log_progress(f"cannot remove an empty control group: {error.filename} ({error.strerror})")

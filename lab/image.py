@@ -13,7 +13,7 @@ from lab import engine, mirror
 from lab.config import Config
 from lab.errors import LabError
 from lab.process import apt_install, run
-from lab.progress import say
+from lab.progress import log_progress
 
 RECIPE = Path(__file__).resolve().parent / "image"
 REPOSITORY = "mysql-ha-lab"
@@ -50,20 +50,20 @@ def ensure(client: DockerClient, config: Config) -> str:
             _build(client, config, name)
         else:
             _bootstrap(client, config, name)
-    say(f"image {name} is ready")
+    log_progress(f"image {name} is ready")
     return name
 
 
 def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
     if not shutil.which("mmdebstrap"):
-        say("installing mmdebstrap")
+        log_progress("installing mmdebstrap")
         apt_install(["mmdebstrap"])
     source = config.mirror or mirror.of_this_machine()
     config.state.mkdir(parents=True, exist_ok=True)
     tar = config.state / "image.tar"
     packages = ",".join((RECIPE / "packages.txt").read_text().split())
     options = ['APT::Install-Recommends "false"', 'Acquire::Check-Valid-Until "false"', *mirror.proxy_options()]
-    say(f"building the image: Debian {config.suite} with mmdebstrap (about a minute)")
+    log_progress(f"building the image: Debian {config.suite} with mmdebstrap (about a minute)")
     try:
         run(
             [
@@ -83,7 +83,7 @@ def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
             timeout=900,
             hint="check that the mirror is reachable and has this suite, or set LAB_MIRROR / LAB_SUITE",
         )
-        say(f"importing the image ({tar.stat().st_size // 1_000_000} MB)")
+        log_progress(f"importing the image ({tar.stat().st_size // 1_000_000} MB)")
         repository, _colon, version = name.partition(":")
         client.api.import_image_from_file(str(tar), repository=repository, tag=version, changes=_CHANGES)
     finally:
@@ -91,7 +91,7 @@ def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
 
 
 def _build(client: DockerClient, config: Config, name: str) -> None:
-    say(f"building the image from {config.base_image}")
+    log_progress(f"building the image from {config.base_image}")
     try:
         client.images.build(
             path=str(RECIPE),
@@ -113,6 +113,6 @@ def purge(client: DockerClient) -> None:
     for image in client.images.list(filters={"label": LABEL}):
         try:
             client.images.remove(str(image.id))
-            say(f"removed image {image.tags}")
+            log_progress(f"removed image {image.tags}")
         except docker.errors.APIError as error:
-            say(f"cannot remove image {image.tags}: {error.explanation}")
+            log_progress(f"cannot remove image {image.tags}: {error.explanation}")

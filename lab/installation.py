@@ -7,16 +7,16 @@ from collections.abc import Callable
 from docker.models.containers import Container
 
 from lab.config import Config
-from lab.progress import say
+from lab.progress import log_progress
 
-HERE, NEXT = "/opt/mysql", "/opt/mysql-next"
+CURRENT, NEXT = "/opt/mysql", "/opt/mysql-next"
 """Mount points in a container of the installation and of the release to upgrade to."""
 HOME = "/usr/local/mysql"
 """A link to the installation in use, as the MySQL manual recommends for a binary tarball."""
 
 _USE = f"""set -e
 [ ! -e {HOME} ] || exit 0
-ln -s {HERE} {HOME}
+ln -s {CURRENT} {HOME}
 dpkg-divert --quiet --local --rename --add /usr/sbin/mysqld
 ln -s {HOME}/bin/mysqld /usr/sbin/mysqld
 for program in {HOME}/bin/mysql* {HOME}/bin/my_print_defaults; do ln -sf "$program" /usr/local/bin/; done
@@ -37,7 +37,7 @@ END
 
 def binds(config: Config) -> list[str]:
     """Return the bind mounts that expose the installations to a container."""
-    places = ((config.mysqld, HERE), (config.next_mysqld, NEXT))
+    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT))
     return [f"{directory}:{place}:ro" for directory, place in places if directory]
 
 
@@ -45,4 +45,4 @@ def use(target: Container, execute: Callable[[Container, list[str]], str]) -> No
     """Make the package's unit start this mysqld, and put its clients on the PATH. Idempotent."""
     version = execute(target, ["sh", "-c", _USE])
     if version:
-        say(f"{target.name}: {version}")
+        log_progress(f"{target.name}: {version}")

@@ -12,7 +12,7 @@ from lab import keys
 from lab.config import Config
 from lab.names import in_inventory
 from lab.network import Addresses
-from lab.progress import say
+from lab.progress import log_progress
 
 _HEAVY = {
     "drill_large_transactions": [{"megabytes": 4, "every": 5}, {"megabytes": 200}],
@@ -83,4 +83,4 @@ def write(config: Config, where: Addresses, hosts: list[str]) -> None:
     link = directory / "group_vars"
     if not link.is_symlink():
         link.symlink_to(os.path.relpath(Path(__file__).resolve().parent / "group_vars", directory))
-    say(f"inventory: {os.path.relpath(config.inventory)}")
+    log_progress(f"inventory: {os.path.relpath(config.inventory)}")

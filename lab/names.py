@@ -17,7 +17,7 @@ def in_inventory(host: str, untidy: bool) -> str:
     return _INVENTORY_NAMES.get(host, host) if untidy else host
 
 
-def own(name: str) -> str:
+def short_name(name: str) -> str:
     """Return the short name of a host, given any of its names. Unknown names are returned unchanged."""
     found = _SHORT_NAME.search(name.lower())
     return found[1] if found else name

@@ -14,7 +14,7 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 
 from lab.config import ALL_HOSTS, Config
 from lab.errors import LabError
-from lab.names import own
+from lab.names import short_name
 
 POOL = IPv4Network("10.213.0.0/16")
 OFFSETS = {"control": 9, "db": 10, "app": 30}
@@ -27,7 +27,7 @@ ROUTED_VIP_OFFSET = 250
 
 def offset(host: str) -> int:
     """Return the last byte of a host's address, which depends only on its name."""
-    own_name = own(host)
+    own_name = short_name(host)
     kind = own_name.rstrip("0123456789")
     try:
         return OFFSETS[kind] + int(own_name.removeprefix(kind))
@@ -107,9 +107,9 @@ class Addresses:
 
 
 def _known(host: str) -> str:
-    if own(host) not in ALL_HOSTS:
+    if short_name(host) not in ALL_HOSTS:
         raise LabError(f"'{host}' is not a lab host; see: make lab-status")
-    return own(host)
+    return short_name(host)
 
 
 def expect_layout(config: Config, where: Addresses) -> None:
@@ -139,7 +139,7 @@ def free_subnets(taken: Iterable[IPv4Network], pool: IPv4Network = POOL) -> list
     return [net for net in pool.subnets(new_prefix=24) if not any(net.overlaps(other) for other in busy)]
 
 
-def wanted_subnet(text: str) -> IPv4Network:
+def parse_subnet(text: str) -> IPv4Network:
     """Parse and validate LAB_SUBNET."""
     try:
         net = IPv4Network(text)

@@ -8,6 +8,6 @@ import time
 _STARTED = time.monotonic()
 
 
-def say(message: str) -> None:
+def log_progress(message: str) -> None:
     """Print one progress line to stderr; stdout is reserved for results."""
     print(f"[lab {time.monotonic() - _STARTED:6.1f}s] {message}", file=sys.stderr, flush=True)

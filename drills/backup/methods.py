@@ -12,12 +12,12 @@ import time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
-from drills.backup.asked import DrillOptions, Outcome
+from drills.backup.drill_options import DrillOptions, Outcome
 from drills.comeback.judge import Check
 from harness.backup_host import HOST, METHODS
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.progress import say
+from harness.progress import log_progress
 from lab.errors import LabError
 
 LISTS_ALL = "lists_everything"
@@ -118,7 +118,7 @@ def _one(cluster: Cluster, host: Deployed, chance: random.Random, mutant: str) -
     host.start()
     host.finish()
     last = newly_listed(host, known)
-    say(f"{host.method}: killed after {moment:.1f} s, and taken again")
+    log_progress(f"{host.method}: killed after {moment:.1f} s, and taken again")
     return [
         judge.listed(host.method, len(first), len(interrupted), len(last)),
         judge.cleared(host.method, sorted(set(host.directories()) - set(host.listed()))),

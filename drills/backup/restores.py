@@ -18,13 +18,13 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 from drills.backup import judge
-from drills.backup.asked import DrillOptions, Outcome
+from drills.backup.drill_options import DrillOptions, Outcome
 from drills.backup.methods import deployed, newly_listed
 from harness import access
 from harness.backup_host import HOST
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.progress import say
+from harness.progress import log_progress
 from lab.config import CHECKOUT
 
 TOO_LATE, CHANGED_BEHIND = "too_late", "changed_behind"
@@ -64,7 +64,7 @@ def drop_table(cluster: Cluster, options: DrillOptions) -> Outcome:
     command = ["runuser", "-u", "lossless-mysql-backup", "--", "mysql", f"--defaults-file={login[1]}", "-BNe", ask]
     found = cluster.hosts.run(HOST, *command, check=False).strip()
     access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_state="absent")
-    say(f"{rows} rows were dropped, and restored after {seconds:.0f} s")
+    log_progress(f"{rows} rows were dropped, and restored after {seconds:.0f} s")
     return [judge.back(rows, found)], {"rows": rows, "seconds": round(seconds, 1)}
 
 

@@ -9,13 +9,13 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from drills.backup import broken, broken_restore, judge, methods, one_table, point_in_time, restores, stream
-from drills.backup.asked import DrillOptions, Outcome
+from drills.backup import broken, broken_restore, judge, methods, table_recovery, point_in_time, restores, stream
+from drills.backup.drill_options import DrillOptions, Outcome
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness.backup_host import deploy
 from harness.cluster import Cluster
-from harness.progress import say
+from harness.progress import log_progress
 from harness.writer import Writer
 
 CUTS = 500
@@ -65,8 +65,8 @@ DRILLS: Mapping[str, Drill] = {
     ),
     "table_recovery": Drill(
         "Rows are deleted, then the table is dropped: every row is recovered each time",
-        {"table_recovery": one_table.recover},
-        one_table.MUTANTS,
+        {"table_recovery": table_recovery.recover},
+        table_recovery.MUTANTS,
     ),
     "point_in_time": Drill(
         "Whatever happened between backup and target, the restore is exact or is refused",
@@ -88,7 +88,7 @@ def run(cluster: Cluster, scenario: str, cases: Sequence[str], cuts: int, seed: 
     shutil.rmtree(place, ignore_errors=True)
     (place / "writer").mkdir(parents=True)
     version, began_at = cluster.primary().version, time.time()
-    say(f"{scenario}: seed {seed}")
+    log_progress(f"{scenario}: seed {seed}")
     if drill.by_role:
         deploy(cluster.hosts)
     with Writer(cluster.access, place / "writer", load=LOAD) if drill.under_load else contextlib.nullcontext():

@@ -21,11 +21,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.ve
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
-from drills.backup.asked import DrillOptions, Outcome
+from drills.backup.drill_options import DrillOptions, Outcome
 from drills.comeback.judge import Check
 from harness import access
 from harness.cluster import Cluster
-from harness.streaming import SERVICE, Service, wire
+from harness.streaming import SERVICE, Service, breaking_proxy
 from lab.process import wait_until
 
 USER = "lossless_drill_stream"
@@ -54,7 +54,7 @@ class Stage:
         self.primary = cluster.primary()
         self.member = next(each for each in cluster.access.members if each.name == self.primary.name)
         password = access.account(self.primary.name, USER, "stream", place)
-        self.way = wire(self.member.host, self.member.replication_port, seed, cuts)
+        self.way = breaking_proxy(self.member.host, self.member.replication_port, seed, cuts)
         self.broken = self.way.__enter__()
         at = [(self.primary.name, "127.0.0.1", self.broken.port)]
         program = ("drills.backup.broken", mutant) if mutant else (SERVICE,)

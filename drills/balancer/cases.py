@@ -18,7 +18,7 @@ from drills.errors import DrillError
 from harness import access, manager
 from harness.access import Endpoint
 from harness.haproxy import HAProxy
-from harness.probe import greets
+from harness.probe import mysql_responds
 
 RESET_BOUND = 2.0
 """Seconds from the new primary's first commit until the old write port has ended its connections."""
@@ -56,10 +56,10 @@ def rebooted_primary(stage: BalancerStage, old: ServerState) -> list[Check]:
             held.enter_context(_rejoin_held(stage, old.name))
             with stage.unplugged(old):
                 stage.wait_for_failover(old.server_uuid)
-                held.enter_context(manager.kept_out(stage.cluster))
+                held.enter_context(manager.manager_paused(stage.cluster))
                 wait_until(lambda: old.name not in stage.haproxy.status()["primary"], 30, "the mark-down")
                 answers = polled.enter_context(clients.polling(stage.haproxy.reader, stage.cluster.access.admin))
-            wait_until(lambda: greets(direct), 120, f"mysqld of {old.name} accepts connections")
+            wait_until(lambda: mysql_responds(direct), 120, f"mysqld of {old.name} accepts connections")
             held_from = time.time()
             time.sleep(HELD_SECONDS)
             held_until = time.time()
@@ -117,7 +117,7 @@ def _stuck(unit: str) -> Callable[[BalancerStage, ServerState], list[Check]]:
 
         def routed() -> bool:
             return (
-                pid() not in (frozen, "0") and bool(stage.haproxy.status()["primary"]) and greets(stage.haproxy.writer)
+                pid() not in (frozen, "0") and bool(stage.haproxy.status()["primary"]) and mysql_responds(stage.haproxy.writer)
             )
 
         frozen = pid()

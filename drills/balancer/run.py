@@ -21,7 +21,7 @@ from drills.unattended.run import check_rows
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.manager import APPLICATION_HOST
-from harness.progress import say
+from harness.progress import log_progress
 from harness.writer import Writer
 
 NAME = "balancer"
@@ -45,13 +45,13 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
             writer.wait(primary.server_uuid, 100, 60)
             for name in asked:
                 rounds.append(_run_case(stage, name, mutant))
-                unattended.log_checks(rounds[-1], say)
+                unattended.log_checks(rounds[-1], log_progress)
                 try:
                     stage.whole()
                 except RUN_ERRORS:
                     break  # the next case would not start from a healthy cluster
         rounds.append(check_rows(cluster, writer, directory))
-        unattended.log_checks(rounds[-1], say)
+        unattended.log_checks(rounds[-1], log_progress)
     finally:
         stage.close()
     document = report.document(
@@ -68,12 +68,12 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
         titles=judge.TITLES,
     )
     report.write(document, RESULTS, _render)
-    say(f"{document['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+    log_progress(f"{document['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if document["verdict"] == "pass" else 1
 
 
 def _run_case(stage: BalancerStage, name: str, mutant: str) -> dict[str, Any]:
-    say(f"{NAME}: {name}: {CASES[name].description}")
+    log_progress(f"{NAME}: {name}: {CASES[name].description}")
     checks: list[Check] = []
     with Watch() as watch:
         try:

@@ -11,7 +11,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 
-from drills.comeback import clients, judge, work
+from drills.comeback import clients, judge, workload
 from drills.comeback.rewind import PROVEN, ROW_CHANGED, VERIFIED, change_a_row, compared, facts, waiting
 from drills.comeback.stage import REJOIN_UNIT, Stage
 from drills.errors import DrillError
@@ -80,7 +80,7 @@ def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, A
 
 def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
     before = stage.prepare(filled=_FILLED if case.breaks else 0)
-    seen = waiting(stage, [*work.inserts(_A_FEW), *work.changes()])
+    seen = waiting(stage, [*workload.inserts(_A_FEW), *workload.changes()])
     report = stage.fail_over()
     stage.heal()
     with stage.without_pre_start_check():
@@ -156,7 +156,7 @@ def _writable(stage: Stage) -> None:
     """
 
     def open_again() -> bool:
-        observation, _diagnosis = stage.cluster.look()
+        observation, _diagnosis = stage.cluster.observe()
         state = observation.states.get(stage.new)
         if state is not None and state.writable:
             return True

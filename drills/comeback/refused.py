@@ -8,7 +8,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.proof import UNPROVEN
 
-from drills.comeback import clients, judge, work
+from drills.comeback import clients, judge, workload
 from drills.comeback.clients import Statements
 from drills.comeback.rewind import PROVEN, VERIFIED, change_a_row, compared, facts, waiting
 from drills.comeback.stage import Stage, Waiting
@@ -56,27 +56,27 @@ CASES: Mapping[str, Case] = {
     "degraded": Case(
         "semi-sync was off before the crash: clients received OK for transactions that no replica has; loss accepted",
         ("promotion_not_proven", "semi_sync_degraded"),
-        lambda: work.inserts(_A_FEW),
+        lambda: workload.inserts(_A_FEW),
         degraded=True,
     ),
     "earlier_file": Case(
         "mysqld was started without the pre-start check and killed again: the unacknowledged "
         "transactions are committed, in an earlier binlog",
         (NOTHING_WAITS,),
-        lambda: work.inserts(_A_FEW),
+        lambda: workload.inserts(_A_FEW),
         started=True,
     ),
     "distributed": Case(
         "a prepared XA transaction is among the waiting commits: crash recovery does not roll it back",
         ("not_only_prepared",),
-        lambda: [*work.inserts(5), *work.distributed()],
+        lambda: [*workload.inserts(5), *workload.distributed()],
     ),
     "not_transactional": Case(
         "a MyISAM row is among the waiting commits: it is already written, and crash recovery does not remove it",
         ("not_only_prepared",),
-        lambda: [*work.inserts(5), *work.not_transactional()],
-        before=work.flat_table(),
-        after=work.no_flat_table(),
+        lambda: [*workload.inserts(5), *workload.not_transactional()],
+        before=workload.flat_table(),
+        after=workload.no_flat_table(),
     ),
 }
 
@@ -93,7 +93,7 @@ def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, A
 
 def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
     before = stage.prepare()
-    stage.write(stage.old.name, [*work.no_flat_table(), *case.before])
+    stage.write(stage.old.name, [*workload.no_flat_table(), *case.before])
     wanted = case.work()
     checks = []
     if case.degraded:

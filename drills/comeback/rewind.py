@@ -9,7 +9,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind import POINTS
 
-from drills.comeback import clients, judge, work
+from drills.comeback import clients, judge, workload
 from drills.comeback.clients import Statements
 from drills.comeback.stage import DECIDED_WITHIN, Stage, Waiting
 from harness.cluster import Cluster
@@ -49,29 +49,29 @@ class Case:
 
 
 def _few(_commits: int) -> list[Statements]:
-    return [*work.inserts(_A_FEW), *work.changes(), *work.definitions()]
+    return [*workload.inserts(_A_FEW), *workload.changes(), *workload.definitions()]
 
 
 CASES: Mapping[str, Case] = {
-    "one": Case("one commit waits", lambda _commits: work.inserts(1)),
-    "hundred": Case("100 commits wait, each on its own connection", lambda _commits: work.inserts(100)),
+    "one": Case("one commit waits", lambda _commits: workload.inserts(1)),
+    "hundred": Case("100 commits wait, each on its own connection", lambda _commits: workload.inserts(100)),
     "definitions": Case(
         "DDL waits: CREATE, CREATE ... SELECT, ALTER (instant and rebuild), DROP of tables with rows; UPDATE, DELETE",
-        lambda _commits: [*work.definitions(), *work.changes()],
+        lambda _commits: [*workload.definitions(), *workload.changes()],
     ),
     "not_comparable": Case(
         "TRUNCATE and CREATE TRIGGER wait: undone but not verifiable, so the server does not count until it is cloned",
-        lambda _commits: [*work.not_comparable(), *work.inserts(1)],
+        lambda _commits: [*workload.not_comparable(), *workload.inserts(1)],
         comparable=False,
     ),
-    "large": Case("a transaction of 50 MiB waits", lambda _commits: work.large()),
+    "large": Case("a transaction of 50 MiB waits", lambda _commits: workload.large()),
     **{
         "died_" + point.replace(":", "_"): Case(
             f"the rewind is killed at {point}, with rows and DDL waiting", _few, point
         )
         for point in (*POINTS, _VERIFY)
     },
-    "thousands": Case("thousands of commits wait, each on its own connection", work.inserts),
+    "thousands": Case("thousands of commits wait, each on its own connection", workload.inserts),
 }
 
 
@@ -180,7 +180,7 @@ def change_a_row(stage: Stage) -> None:
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("SET GLOBAL super_read_only = OFF")
         cursor.execute("SET SESSION sql_log_bin = 0")
-        cursor.execute(f"UPDATE {work.SCHEMA}.kept SET value = 'mutant' WHERE id = 100")
+        cursor.execute(f"UPDATE {workload.SCHEMA}.kept SET value = 'mutant' WHERE id = 100")
         cursor.execute("SET GLOBAL super_read_only = ON")
 
 

@@ -13,7 +13,7 @@ from drills.two_phase.run import RESULTS
 from harness import manager
 from harness.cluster import Cluster
 from harness.machine import Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 
 @dataclass(frozen=True)
@@ -49,8 +49,8 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
     found: dict[str, Any] = {"checks": [], "verdict": "fail"}
     began_at = time.time()
     version = cluster.primary().version
-    say(f"{scenario}: {len(asked)} rounds" + (f", with the mutant {mutant}" if mutant else ""))
-    with manager.kept_out(cluster):
+    log_progress(f"{scenario}: {len(asked)} rounds" + (f", with the mutant {mutant}" if mutant else ""))
+    with manager.manager_paused(cluster):
         for name in asked:
             rounds.append(_one(drill, cluster, name, commits, mutant))
             log_round(rounds[-1])
@@ -68,8 +68,8 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
             )
             report.write(found, RESULTS)
     for one in found["checks"]:
-        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+        log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
+    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 

@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import LOSSLESS
 
-from drills.comeback import clients, work
+from drills.comeback import clients, workload
 from drills.comeback.clients import Clients, Statements
 from drills.errors import DrillError
 from drills.recovery import LIBRARY
@@ -30,7 +30,7 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import KILLED
 from harness.paths import WORK
-from harness.progress import say
+from harness.progress import log_progress
 from lab import faults
 from lab.config import CHECKOUT
 from lab.errors import LabError
@@ -110,7 +110,7 @@ class Stage:
 
     def rows(self, filled: int = 0) -> None:
         with clients.cursor(self.socket(self.old.name)) as cursor:
-            for statement in [*work.prepare(), *(each for _one in range(filled) for each in work.large()[0])]:
+            for statement in [*workload.prepare(), *(each for _one in range(filled) for each in workload.large()[0])]:
                 cursor.execute(statement)
             cursor.execute("COMMIT")
             cursor.execute("FLUSH BINARY LOGS")
@@ -293,7 +293,7 @@ class Stage:
         why = ""
         while time.monotonic() < ends:
             try:
-                observation, diagnosis = self.cluster.look()
+                observation, diagnosis = self.cluster.observe()
                 missing = self.cluster.not_acknowledging(observation)
                 if diagnosis.verdict == LOSSLESS and not missing:
                     return ""
@@ -309,7 +309,7 @@ class Stage:
 
     def acknowledges(self) -> bool:
         """Return whether the old primary is registered or sends acknowledgements."""
-        observation, _diagnosis = self.cluster.look()
+        observation, _diagnosis = self.cluster.observe()
         state = observation.states.get(self.old.name)
         registered = observation.term.acknowledgers if observation.term else ()
         return any(one.server_uuid == self.old.server_uuid for one in registered) or bool(
@@ -392,9 +392,9 @@ class Stage:
         # Heal the network first: a starting server polls its peers.
         self.heal()
         self.hosts.heal()
-        self.cluster.mend()
+        self.cluster.repair()
         with clients.cursor(self.socket(self.cluster.primary().name)) as cursor:
-            cursor.execute(f"DROP DATABASE IF EXISTS {work.SCHEMA}")
+            cursor.execute(f"DROP DATABASE IF EXISTS {workload.SCHEMA}")
 
 
 def failed_result(output: str) -> dict[str, Any]:
@@ -411,7 +411,7 @@ def failed_result(output: str) -> dict[str, Any]:
 def log_round(what: Mapping[str, Any]) -> None:
     """Log a one-line result of a round."""
     broken = [f"{one['name']}: {one['said']}" for one in what["checks"] if one["holds"] is not True]
-    say(f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)")
+    log_progress(f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)")
 
 
 RUN_ERRORS = (HarnessError, DrillError, HaError, LabError)

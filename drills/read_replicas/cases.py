@@ -17,7 +17,7 @@ from drills.read_replicas import judge
 from drills.read_replicas.stage import DELAY, Stage, eventually, site
 from harness import access
 from harness.hosts import KILLED
-from harness.manager import CONTROL_HOST, kept_out
+from harness.manager import CONTROL_HOST, manager_paused
 
 HEALTHY_WITHIN = 180.0
 HELD, CUT, ISOLATED = "applier_held", "cut", "isolate_all"
@@ -104,7 +104,7 @@ def _crash_with_both_ahead(stage: Stage) -> ServerState:
     old, acknowledgers = stage.cluster.primary(), stage.acknowledgers
 
     def both_are_ahead() -> bool:
-        states = stage.cluster.look()[0].states
+        states = stage.cluster.observe()[0].states
         acknowledged = union(states[name].received for name in acknowledgers)
         return all(states[name].received - acknowledged for name in (stage.reader, stage.delayed))
 
@@ -135,7 +135,7 @@ def _rejoin(stage: Stage, name: str, errant: GtidSet) -> Check:
 
 def ahead(stage: Stage) -> list[Check]:
     """Rejoin both after they were ahead of the new primary: the read replica is cloned, the delayed one is not."""
-    with kept_out(stage.cluster):
+    with manager_paused(stage.cluster):
         old = _crash_with_both_ahead(stage)
     new = stage.failed_over(old)
     checks, errant = _set_aside(stage, old, new)
@@ -159,7 +159,7 @@ def ahead(stage: Stage) -> list[Check]:
 
 def ahead_unchecked(stage: Stage) -> list[Check]:
     """Mutant: the failover re-points read replicas without comparing what they have."""
-    with kept_out(stage.cluster):
+    with manager_paused(stage.cluster):
         old = _crash_with_both_ahead(stage)
         with mock.patch.object(lineage, "ahead", lambda *_arguments: EMPTY):
             stage.cluster.fail_over(EMERGENCY)

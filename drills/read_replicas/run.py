@@ -56,7 +56,7 @@ def run(cluster: Cluster, mutant: str = "") -> int:
             rounds.append(run_case(RESTORED, functools.partial(_restored, cluster, writer, directory), judge.TITLES))
     finally:
         cluster.hosts.heal()
-        cluster.mend()
+        cluster.repair()
     return write_report(
         rounds,
         judge.TITLES,

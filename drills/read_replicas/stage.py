@@ -69,7 +69,7 @@ class Stage(UnattendedStage):
         members = tuple(dataclasses.replace(m, **roles.get(m.name, {})) for m in reach.members)
         super().__init__(Cluster(dataclasses.replace(reach, members=members, k=1), cluster.hosts), writer)
         self.manager = Manager(cluster)
-        self._names = {state.server_uuid: name for name, state in cluster.look()[0].states.items()}
+        self._names = {state.server_uuid: name for name, state in cluster.observe()[0].states.items()}
         self._inventory = directory / "roles.json"
         hosts = {self.reader: {"mysql_ha_acknowledges": False}, self.delayed: {"mysql_ha_replication_delay": DELAY}}
         self._inventory.write_text(json.dumps({"all": {"hosts": hosts}}))
@@ -87,7 +87,7 @@ class Stage(UnattendedStage):
 
     def state(self, name: str) -> ServerState:
         """Return the server's state, or raise DrillError if it is unreachable."""
-        state = self.cluster.look()[0].states.get(name)
+        state = self.cluster.observe()[0].states.get(name)
         if state is None:
             raise DrillError(f"{name} is unreachable")
         return state
@@ -117,7 +117,7 @@ class Stage(UnattendedStage):
         self.over()
         self.wait_for_writes(TIMEOUT)
         self.manager.since([])
-        new = self.cluster.look()[1].primary
+        new = self.cluster.observe()[1].primary
         if new is None or new == old.name:
             raise DrillError(f"{old.name} was not replaced")
         return new

@@ -18,7 +18,7 @@ from drills.two_phase.run import RESULTS
 from harness import manager
 from harness.cluster import Cluster
 from harness.machine import Watch
-from harness.progress import say
+from harness.progress import log_progress
 
 NAME = "reconcile"
 DESCRIPTION = (
@@ -39,10 +39,10 @@ def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = 
     found: dict[str, Any] = {"checks": [], "verdict": "fail"}
     began_at = time.time()
     version = cluster.primary().version
-    say(
+    log_progress(
         f"{NAME}: {', '.join(asked)}" + (f"; with the mutant {mutant}: {MUTANTS[mutant].description}" if mutant else "")
     )
-    with manager.kept_out(cluster):
+    with manager.manager_paused(cluster):
         for name in (*asked, AFTERWARDS):
             if name == AFTERWARDS:
                 rounds.append(_one(name, _AFTERWARDS_DESCRIPTION, functools.partial(_everything, cluster)))
@@ -65,8 +65,8 @@ def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = 
             )
             report.write(found, RESULTS, page.render)
     for one in found["checks"]:
-        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+        log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
+    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 

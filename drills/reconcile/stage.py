@@ -68,7 +68,7 @@ class Stage:
             cursor.execute("SET GLOBAL super_read_only = ON")
         with clients.cursor(self.socket(self.primary)) as cursor:
             cursor.execute(f"DROP DATABASE IF EXISTS {SCHEMA}")
-        self.cluster.mend()
+        self.cluster.repair()
         self.caught_up()
 
     def clone(self) -> None:
@@ -80,7 +80,7 @@ class Stage:
             for table in tables.TABLES:
                 if not table.key:
                     cursor.execute(f"DROP TABLE {table.full_name}")
-        self.cluster.mend()
+        self.cluster.repair()
 
     # --- changes outside replication ---------------------------------------------------------------------------------
     def change_replica(self, statements: Sequence[str], *, logged: bool = False) -> None:

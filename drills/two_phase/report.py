@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from drills import paths
-from drills.two_phase import aims
+from drills.two_phase import kill_points
 from drills.two_phase.page import render
 from harness.machine import Condition, summary
 
@@ -76,7 +76,7 @@ def document(
         "unknown_outcomes": {"there": _sum(history, "there"), "absent": _sum(history, "absent")},
         "checks": checks,
         "reasons": [f"{one['name']}: {one['said']}" for one in checks if one["holds"] is not True],
-        "instants": [_instants(history, aim) for aim in aims.SAID],
+        "instants": [_instants(history, aim) for aim in kill_points.DESCRIPTIONS],
         "history": [dict(one) for one in history],
         "seed": seed,
         "mutant": mutant,
@@ -96,7 +96,7 @@ def _instants(history: Sequence[Mapping[str, Any]], aim: str) -> dict[str, Any]:
     of = [one for one in history if one["aim"] == aim]
     return {
         "aim": aim,
-        "said": aims.SAID[aim],
+        "said": kill_points.DESCRIPTIONS[aim],
         "rounds": len(of),
         "torn": sum(one["torn"] > 0 for one in of),
         "committed": _sum(of, "committed"),
@@ -140,17 +140,17 @@ def _of(history: Sequence[Mapping[str, Any]], key: str) -> list[str]:
 
 def _saw_waiting(history: Sequence[Mapping[str, Any]]) -> bool:
     """Return whether a waiting commit was seen, or no round aimed at one, which is possible with few rounds."""
-    return any(one["waiting"] for one in history) or all(one["aim"] != aims.NO_ACKNOWLEDGER for one in history)
+    return any(one["waiting"] for one in history) or all(one["aim"] != kill_points.NO_ACKNOWLEDGER for one in history)
 
 
 def _missed(history: Sequence[Mapping[str, Any]]) -> list[str]:
     if len(history) < AT_ALL:
         return []
-    found = {one["aim"]: one for one in (_instants(history, aim) for aim in aims.SAID)}
+    found = {one["aim"]: one for one in (_instants(history, aim) for aim in kill_points.DESCRIPTIONS)}
     wrong = [f"no round was aimed at {aim}" for aim, one in found.items() if not one["rounds"]]
-    if found[aims.WRITING]["rounds"] and not found[aims.WRITING]["torn"]:
+    if found[kill_points.WRITING]["rounds"] and not found[kill_points.WRITING]["torn"]:
         wrong.append("no binlog was torn while it was written")
-    if found[aims.NO_ACKNOWLEDGER]["rounds"] and not found[aims.NO_ACKNOWLEDGER]["waiting"]:
+    if found[kill_points.NO_ACKNOWLEDGER]["rounds"] and not found[kill_points.NO_ACKNOWLEDGER]["waiting"]:
         wrong.append("no commit waited for an acknowledgement")
     return wrong
 

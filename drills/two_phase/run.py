@@ -22,8 +22,8 @@ from typing import Any
 import pymysql
 
 from drills.errors import DrillError
-from drills.two_phase import aims, clients, contents, load, mutants, recovery, report
-from drills.two_phase.aims import Instant
+from drills.two_phase import kill_points, clients, contents, load, mutants, recovery, report
+from drills.two_phase.kill_points import Instant
 from drills.two_phase.binlog import scan
 from drills.two_phase.clients import CommitProgress
 from drills.two_phase.replay import Replay
@@ -32,7 +32,7 @@ from harness.backup_host import Backups, backed_up
 from harness.errors import HarnessError
 from harness.hosts import Hosts
 from harness.machine import Watch
-from harness.progress import say
+from harness.progress import log_progress
 from harness.side_server import Server, running
 from lab.config import CHECKOUT
 from lab.errors import LabError
@@ -53,21 +53,21 @@ def run(hosts: Hosts, rounds: int, seed: int, *, round_seed: int | None = None, 
     :param round_seed: replay one round with its times and transactions. It uses a new server, so the data of earlier
         rounds is absent.
     """
-    say(f"{report.SCENARIO}: {rounds} rounds, seed {seed}" + (f", with the mutant {mutant}" if mutant else ""))
+    log_progress(f"{report.SCENARIO}: {rounds} rounds, seed {seed}" + (f", with the mutant {mutant}" if mutant else ""))
     found = drill(hosts, instants(rounds, seed, round_seed), seed, mutant=mutant)
     report.write(found, RESULTS)
     for one in found["checks"]:
-        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+        log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
+    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 
 def instants(rounds: int, seed: int, round_seed: int | None = None) -> list[Instant]:
     """Return the kill time of each round."""
     if round_seed is not None:
-        return [aims.draw(1, round_seed)]
-    chosen = enumerate(aims.order(seed, rounds), 1)
-    return [aims.draw(number, aims.seed_of(seed, number, aim)) for number, aim in chosen]
+        return [kill_points.draw(1, round_seed)]
+    chosen = enumerate(kill_points.order(seed, rounds), 1)
+    return [kill_points.draw(number, kill_points.seed_of(seed, number, aim)) for number, aim in chosen]
 
 
 def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = "") -> dict[str, Any]:
@@ -113,7 +113,7 @@ def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = 
 
 def _restored(subject: Server, backups: Backups) -> list[str]:
     """Return the differences between a restored copy and the server."""
-    say("restoring the backup and the archived binlog")
+    log_progress("restoring the backup and the archived binlog")
     try:
         backups.catch_up(subject)
         with subject.session() as ours, backups.restored() as (_about, theirs):
@@ -173,8 +173,8 @@ class Rounds:
         self._files = [path for path in subject.binlogs() if path.name not in self._replay.files]
         dead = {path.name: scan(path.read_bytes()) for path in self._files}
         offset = subject.log_size()
-        if instant.aim == aims.RECOVERING:
-            seen["again_after"] = round(aims.kill_during_recovery(subject, instant), 3)
+        if instant.aim == kill_points.RECOVERING:
+            seen["again_after"] = round(kill_points.kill_during_recovery(subject, instant), 3)
         recovered_in = subject.start()
         alive = {path.name: scan(path.read_bytes()) for path in subject.binlogs() if path.name in dead}
         log = recovery.read_log(subject.log_since(offset))
@@ -190,7 +190,7 @@ class Rounds:
         numbers = self._numbers()
         wrong, present, absent = clients.beyond(fates, numbers)
         waiting = set(seen.pop("waiting", []))
-        if instant.aim == aims.NO_ACKNOWLEDGER:
+        if instant.aim == kill_points.NO_ACKNOWLEDGER:
             # Commits queued behind the waiting one are in the binlog too.
             waiting |= {number for number, fate in fates.items() if fate.unknown and numbers.get(number) == fate.sent}
         self._fates = [CommitProgress(numbers.get(number, 0), numbers.get(number, 0)) for number in sorted(fates)]
@@ -222,7 +222,7 @@ class Rounds:
         subject = self._subject
         pid = subject.pid()
         if self._mutant != mutants.TRANSACTION_CUT:
-            return aims.kill_at(subject, pid, instant, writers)
+            return kill_points.kill_at(subject, pid, instant, writers)
         time.sleep(instant.load)
         for client in writers:
             client.stop()
@@ -283,7 +283,7 @@ def released(waiting: Sequence[int], fates: Mapping[int, CommitProgress], number
 def _log_round(found: Mapping[str, Any], rounds: int) -> None:
     seconds = found["seconds"]
     broken = [message for key in BROKEN for message in found[key]]
-    say(
+    log_progress(
         f"{found['number']}/{rounds} {found['aim']}: {found['transactions']} transactions,"
         f" {found['torn']} bytes torn, recovery committed {found['committed']} and rolled back {found['rolled_back']}"
         f" ({seconds['recovery']:.1f} s); replayed in {seconds['replay']:.1f} s: "

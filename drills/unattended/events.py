@@ -39,7 +39,7 @@ def second_crash(stage: Stage) -> None:
     stage.inject(KILLED, first.name)
     stage.wait_for_failover(first.server_uuid)
     time.sleep(30)
-    _observation, diagnosis = stage.cluster.look()
+    _observation, diagnosis = stage.cluster.observe()
     stage.inject(RESTARTS, str(diagnosis.primary))
     stage.over()
     stage.wait_for_writes(60)

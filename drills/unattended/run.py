@@ -19,7 +19,7 @@ from drills.unattended.stage import Stage
 from harness import manager
 from harness.cluster import Cluster
 from harness.machine import Watch
-from harness.progress import say
+from harness.progress import log_progress
 from harness.writer import Writer
 
 NAME = "ordinary_month"
@@ -54,13 +54,13 @@ def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
     prefix = ("nice", "-n", "-5", *cluster.hosts.network_of(manager.APPLICATION_HOST))
     writer = Writer(cluster.access, directory, prefix=prefix, load=LOAD)
     stage = Stage(cluster, writer)
-    say(f"{scenario}: {', '.join(asked)}")
+    log_progress(f"{scenario}: {', '.join(asked)}")
     try:
         with writer:
             writer.wait(cluster.primary().server_uuid, LEAST_BEFORE, 60)
             for name in asked:
                 rounds.append(_one(stage, name, events[name]))
-                judge.log_checks(rounds[-1], say)
+                judge.log_checks(rounds[-1], log_progress)
                 if not judge.passed(rounds[-1]):
                     break  # the next event would not start from a healthy cluster
         rounds.append(check_rows(cluster, writer, directory))
@@ -80,7 +80,7 @@ def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
         titles=judge.TITLES,
     )
     report.write(found, RESULTS, _page)
-    say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 

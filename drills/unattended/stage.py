@@ -96,7 +96,7 @@ class Stage:
         began = time.monotonic()
         while True:
             try:
-                observation, diagnosis = self.cluster.look()
+                observation, diagnosis = self.cluster.observe()
                 missing = self.cluster.not_acknowledging(observation)
                 if diagnosis.verdict == LOSSLESS and not missing:
                     return time.monotonic() - began

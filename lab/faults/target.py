@@ -10,7 +10,7 @@ from docker.models.containers import Container
 from lab import bridges, engine, hosts
 from lab.config import Config
 from lab.errors import LabError
-from lab.names import own
+from lab.names import short_name
 from lab.network import Addresses
 
 EFFECT_SECONDS = 30
@@ -53,8 +53,8 @@ class Target:
 
     def __post_init__(self) -> None:
         """Translate inventory names to the lab's short host names."""
-        object.__setattr__(self, "host", own(self.host))
-        object.__setattr__(self, "peer", self.peer and own(self.peer))
+        object.__setattr__(self, "host", short_name(self.host))
+        object.__setattr__(self, "peer", self.peer and short_name(self.peer))
 
     @property
     def container(self) -> Container:

@@ -9,31 +9,31 @@ from pathlib import Path
 
 import pytest
 
-from . import workshop
+from . import checkout_tools
 
 
 @pytest.fixture(scope="session")
 def workplace() -> Iterator[Path]:
     """Lock build/gates, because two sessions in the same checkout would delete each other's tree."""
-    workshop.WORK.mkdir(parents=True, exist_ok=True)
-    with (workshop.WORK / ".lock").open("w") as lock:
+    checkout_tools.WORK.mkdir(parents=True, exist_ok=True)
+    with (checkout_tools.WORK / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        workshop.NO_SETTINGS.write_text("[defaults]\n")
-        yield workshop.WORK
+        checkout_tools.NO_SETTINGS.write_text("[defaults]\n")
+        yield checkout_tools.WORK
 
 
 @pytest.fixture(scope="session")
 def tree(workplace: Path) -> Path:
     """A copy of the checkout as ``ansible_collections/lossless/mysql_ha``."""
-    return workshop.make_tree()
+    return checkout_tools.make_tree()
 
 
 @pytest.fixture(scope="session")
 def archive(tree: Path) -> Path:
     """The archive that ``ansible-galaxy collection build`` creates from the copy."""
-    directory = workshop.WORK / "archive"
+    directory = checkout_tools.WORK / "archive"
     shutil.rmtree(directory, ignore_errors=True)
-    workshop.run(["ansible-galaxy", "collection", "build", tree, "--output-path", directory])
+    checkout_tools.run(["ansible-galaxy", "collection", "build", tree, "--output-path", directory])
     (built,) = directory.glob("*.tar.gz")
     return built
 
@@ -41,9 +41,9 @@ def archive(tree: Path) -> Path:
 @pytest.fixture(scope="session")
 def installed(archive: Path) -> Path:
     """The archive, installed into an empty folder."""
-    directory = workshop.WORK / "installed"
+    directory = checkout_tools.WORK / "installed"
     shutil.rmtree(directory, ignore_errors=True)
-    workshop.run(
+    checkout_tools.run(
         ["ansible-galaxy", "collection", "install", archive, "--collections-path", directory, "--no-deps"],
         environment={"ANSIBLE_COLLECTIONS_PATH": str(directory)},
     )

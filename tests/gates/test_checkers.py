@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from . import leaks, make_commands, pip_settings, role_specs, workshop
+from . import leaks, make_commands, pip_settings, role_specs, checkout_tools
 
 SPECS = """
 argument_specs:
@@ -170,6 +170,6 @@ def test_pip_config_merges_user_file_and_environment(tmp_path: Path) -> None:
 
 def test_failing_tool_fails_the_gate_with_its_output(workplace: Path) -> None:
     with pytest.raises(pytest.fail.Exception, match="No such file or directory"):
-        workshop.run(["yamllint", workplace / "is-not-there.yml"])
+        checkout_tools.run(["yamllint", workplace / "is-not-there.yml"])
     with pytest.raises(pytest.fail.Exception, match=r"requirements-dev\.txt"):
-        workshop.run(["no-such-tool"])
+        checkout_tools.run(["no-such-tool"])

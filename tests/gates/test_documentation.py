@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from . import make_commands, role_specs
-from .workshop import CHECKOUT, NAME, files, run
+from .checkout_tools import CHECKOUT, NAME, files, run
 
 
 def modules(tree: Path) -> list[str]:

@@ -14,7 +14,7 @@ import yaml
 
 from . import leaks
 from .test_documentation import fail_on_findings, modules
-from .workshop import CHECKOUT, NAME, WORK, files, run
+from .checkout_tools import CHECKOUT, NAME, WORK, files, run
 
 # A certified collection must work with only these directories.
 KEPT = ("meta", "plugins", "roles", "playbooks")

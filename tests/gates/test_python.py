@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from .workshop import CHECKOUT, run
+from .checkout_tools import CHECKOUT, run
 
 ON_MANAGED_HOSTS = ("plugins", "roles")
 

@@ -91,7 +91,7 @@ ssl_key=/scratch/key-{number}.pem
 {extra}
 """
 
-OWN_FIRST = f"PATH={installation.HERE}/bin:$PATH;"
+OWN_FIRST = f"PATH={installation.CURRENT}/bin:$PATH;"
 """Prefer the user's own MySQL installation, if there is one, to the image's."""
 
 PREPARED = (

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from lab import (
-    before,
+    existing_server,
     collection_tree,
     config,
     engine,
@@ -125,7 +125,7 @@ def test_ula_prefix_is_derived_from_the_lab_name() -> None:
 @pytest.mark.parametrize("text", ["ten", "10.0.0.1/24", "10.0.0.0/25"])
 def test_a_wrong_subnet_is_refused(text: str) -> None:
     with pytest.raises(LabError, match="LAB_SUBNET"):
-        network.wanted_subnet(text)
+        network.parse_subnet(text)
 
 
 def test_an_unknown_host_has_no_address() -> None:
@@ -185,9 +185,9 @@ def test_untidy_inventory_names_map_back_to_lab_hosts(tmp_path: Path) -> None:
     chosen = conf(tmp_path)
     called = list(inventory.build(chosen, WHERE, chosen.host_names)["all"]["children"]["mysql"]["hosts"])
     assert any(name != name.lower() for name in called) and any(len(name) > 64 for name in called)
-    assert [names.own(name) for name in called] == chosen.db_names
+    assert [names.short_name(name) for name in called] == chosen.db_names
     assert [WHERE.host(name) for name in called] == [WHERE.host(name) for name in chosen.db_names]
-    assert names.own("web1") == "web1"
+    assert names.short_name("web1") == "web1"
 
 
 def test_without_ipv6_there_is_one_vip(tmp_path: Path) -> None:
@@ -246,14 +246,14 @@ def test_every_fault_is_in_the_readme() -> None:
 
 
 def test_same_seed_draws_the_same_mysql_settings() -> None:
-    assert before.draw(7) == before.draw(7) and len(before.draw(7)) == 7
-    assert len({tuple(before.draw(seed).items()) for seed in range(20)}) > 15
-    assert all(value in before.SETTINGS[name] for name, value in before.draw(7).items())
+    assert existing_server.draw(7) == existing_server.draw(7) and len(existing_server.draw(7)) == 7
+    assert len({tuple(existing_server.draw(seed).items()) for seed in range(20)}) > 15
+    assert all(value in existing_server.SETTINGS[name] for name, value in existing_server.draw(7).items())
 
 
 def test_drawn_settings_never_block_all_writes() -> None:
     together = {"binlog_format": "STATEMENT", "transaction_isolation": "READ-COMMITTED"}
-    assert not [seed for seed in range(3000) if together.items() <= before.draw(seed).items()]
+    assert not [seed for seed in range(3000) if together.items() <= existing_server.draw(seed).items()]
 
 
 # --- the engine -----------------------------------------------------------------------------------------------------

@@ -86,7 +86,7 @@ def test_members(tower):
     *_others, old, new = (name for name in tower.names if name != primary)
     with pytest.raises(AssertionError, match="member_is_primary"):
         tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=primary)
-    assert not tower.cluster.not_acknowledging(tower.cluster.look()[0]), "the refused job removed a member"
+    assert not tower.cluster.not_acknowledging(tower.cluster.observe()[0]), "the refused job removed a member"
     tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=new)
     tower.launch("add_replica", mysql_ha_new=old)
 

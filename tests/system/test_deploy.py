@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.names import own
+from lab.names import short_name
 
 from . import playbooks
 from .playbooks import HOSTS, secrets
@@ -75,7 +75,7 @@ def test_option_file_that_mysqld_would_ignore_is_refused() -> None:
         for host in modes:
             playbooks.on_host(host, "chmod", "0644", "/etc/mysql/my.cnf")
     named = re.findall(r"mysqld on (\S+) ignores /etc/mysql/my.cnf", done.stdout)
-    assert done.returncode and set(map(own, named)) == set(modes), playbooks.end(done.stdout)
+    assert done.returncode and set(map(short_name, named)) == set(modes), playbooks.end(done.stdout)
 
 
 def test_second_run_is_idempotent_and_switchover_leaks_no_password(
@@ -86,7 +86,7 @@ def test_second_run_is_idempotent_and_switchover_leaks_no_password(
     assert done.returncode == 0, playbooks.end(done.stdout)
     site, recap, _others = done.stdout.split("\nPLAY RECAP", 2)
     assert "module_args" in site, "the output is not from -vvv"
-    changes = {own(name): count for name, count in playbooks.changed(recap).items()}
+    changes = {short_name(name): count for name, count in playbooks.changed(recap).items()}
     assert set(changes) == set(HOSTS) and not any(changes.values()), changes
     listings = process_lists()
     for listing in listings:

@@ -82,10 +82,10 @@ def runner(tmp_path_factory):
     cluster, place = Cluster.open(), tmp_path_factory.mktemp("own")
     playbooks.install(place)
     try:
-        with manager.kept_out(cluster):
+        with manager.manager_paused(cluster):
             yield ExampleRunner(cluster, place)
     finally:
-        cluster.mend()
+        cluster.repair()
 
 
 def test_routine_operation_examples(runner):
@@ -153,7 +153,7 @@ def test_failover_and_rejoin_examples(runner):
 
     def errant():
         runner.cluster.hosts.inject(db1, "errant_transaction")
-        return str(runner.cluster.look()[1].errant[db1])
+        return str(runner.cluster.observe()[1].errant[db1])
 
     runner.run(play(CONTROL, "failover", 0))
     assert runner.cluster.primary().name == db2
@@ -168,7 +168,7 @@ def test_failover_and_rejoin_examples(runner):
     runner.cluster.hosts.revive()
     runner.run(play(db2, "rejoin", 0), play(CONTROL, "replication", 0), play(CONTROL, "failover", 0))
     runner.run(*runner.cloned(db1, 1, 0))
-    assert runner.cluster.primary().name == db2 and not runner.cluster.look()[1].errant
+    assert runner.cluster.primary().name == db2 and not runner.cluster.observe()[1].errant
 
 
 def test_innodb_cluster_examples_and_role_plays(runner):

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from drills.two_phase import aims, mutants
+from drills.two_phase import kill_points, mutants
 from harness.side_server import PLACE
 
 from . import playbooks
@@ -27,7 +27,7 @@ def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
 
 
 def test_rows_match_the_binlog_after_a_kill_at_any_point() -> None:
-    code, report = run_drill("--rounds", str(len(aims.SAID)), "--seed", "20261127")
+    code, report = run_drill("--rounds", str(len(kill_points.DESCRIPTIONS)), "--seed", "20261127")
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
     assert all(row["rounds"] == 1 for row in report["instants"])
     assert report["torn_tails"] >= 1 and report["waiting_commits"] >= 1 and report["transactions"] > 100

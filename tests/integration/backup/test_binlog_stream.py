@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.ve
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from waiting import eventually
 
-from harness.streaming import Service, wire
+from harness.streaming import Service, breaking_proxy
 
 USER, PASSWORD = "t_stream", "stream'canary%s"
 ACCOUNT = (
@@ -92,7 +92,7 @@ def executed(server: scratch.Server) -> str:
 def test_archive_matches_source_after_network_faults_and_kills(lossless: Any, tmp_path: Path) -> None:
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)
-    with wire(primary.address, 3306, 7, 15) as broken:
+    with breaking_proxy(primary.address, 3306, 7, 15) as broken:
         service = Service(tmp_path, [("s1", "127.0.0.1", broken.port)], USER, PASSWORD)
         with writing(primary), service:
             for _time in range(3):
@@ -117,7 +117,7 @@ def test_archiver_without_read_timeout_stalls_on_dead_connection(lossless: Any, 
     primary.sql(*ACCOUNT)
     mutant = ("drills.backup.broken", "never_gives_up")
     with (
-        wire(primary.address, 3306, 7, 0) as broken,
+        breaking_proxy(primary.address, 3306, 7, 0) as broken,
         Service(tmp_path, [("s1", "127.0.0.1", broken.port)], USER, PASSWORD, mutant) as service,
     ):
         until_has(service, primary)

@@ -400,7 +400,7 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     donor |= {"certificate": "/scratch/backup-cert.pem", "certificate_key": "/scratch/backup-key.pem"}
     donor |= {"ca": "/scratch/ca.pem"}
     if scratch.of_installation():
-        donor["program"] = f"{installation.HERE}/bin/mysqld"
+        donor["program"] = f"{installation.CURRENT}/bin/mysqld"
     restored = {"name": "the backup", "host": address}
     copy: dict[str, Any] = {"recipient": "s3", "cluster": "scratch", "replicate": True, "ca_cert": ca}
     copy |= {

@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report 
 from benchmarks import manager_failover
 from benchmarks.manager_failover import KINDS, Outages
 from harness.errors import HarnessError
-from harness.keeper import Taking
+from harness.keeper import Acquisition
 
 
 def test_targets_are_as_specified() -> None:
@@ -48,12 +48,12 @@ class Stage:
     def primary(self) -> Any:
         return SimpleNamespace(name="db1", server_uuid="old", version="9.7.4")
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         self.did.append("mend")
 
-    def address_taking(self, name: str, since: float) -> Taking:
+    def vip_acquisition(self, name: str, since: float) -> Acquisition:
         assert (name, since) == ("db2", 1010.1)
-        return Taking(1010.25, 1010.3)
+        return Acquisition(1010.25, 1010.3)
 
     # hosts
     def network_of(self, name: str) -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report 
 
 from benchmarks.phases import Phases
 from benchmarks.planned_switchover import blocked_ms
-from harness.keeper import Taking
+from harness.keeper import Acquisition
 
 
 def phase(name: str, start: float, duration: float) -> dict[str, object]:
@@ -26,7 +26,7 @@ def test_parts_add_up() -> None:
         phase("verify", 1251, 400),
     ]
     phases = Phases()
-    phases.add(report, began=1000.0, ended=1001.7, taking=Taking(1000.3125, 1000.375), first_at=1000.4375)
+    phases.add(report, began=1000.0, ended=1001.7, taking=Acquisition(1000.3125, 1000.375), first_at=1000.4375)
     found = {name: series.samples[0] for name, series in phases.series().items()}
     assert found["apply"] == 30
     parts = ("observe", "apply", "term", "between", "noticed", "address", "client")

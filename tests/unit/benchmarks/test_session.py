@@ -28,7 +28,7 @@ class Cluster:
     def heal(self) -> None:
         self.did.append("heal")
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         self.did.append("mend")
 
 

@@ -14,7 +14,7 @@ import pytest
 from drills import routed
 from drills.backup import run as backup
 from drills.balancer import run as balancer
-from drills.comeback import clone, judge, refused, report, rewind, run, work
+from drills.comeback import clone, judge, refused, report, rewind, run, workload
 from drills.comeback.judge import Check
 from drills.comeback.stage import failed_result
 from drills.group import run as group
@@ -177,10 +177,10 @@ def test_page_shows_the_error_of_an_incomplete_round() -> None:
 
 
 def test_waiting_statements_are_distinct() -> None:
-    assert len(work.inserts(5000)) == 5000
-    last = [statements[-1] for statements in (*work.inserts(3), *work.changes(), *work.definitions(), *work.large())]
+    assert len(workload.inserts(5000)) == 5000
+    last = [statements[-1] for statements in (*workload.inserts(3), *workload.changes(), *workload.definitions(), *workload.large())]
     assert len(set(last)) == len(last) - 1  # two end with COMMIT
-    assert work.distributed()[0][-1].startswith("XA PREPARE")
+    assert workload.distributed()[0][-1].startswith("XA PREPARE")
 
 
 def test_reason_codes_are_parsed_from_the_pre_start_check_log() -> None:

@@ -16,7 +16,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import SETTINGS
 
 from drills.errors import DrillError
-from drills.two_phase import aims, clients, load, recovery, report
+from drills.two_phase import kill_points, clients, load, recovery, report
 from drills.two_phase import run as two_phase
 from drills.two_phase.binlog import Scan
 from drills.two_phase.clients import CommitProgress, beyond
@@ -124,7 +124,7 @@ def test_a_session_is_drawn_from_its_seed_and_a_round_from_its_own() -> None:
 @pytest.mark.parametrize("rounds", [6, 7, 50, 120])
 def test_every_aim_is_taken_when_there_are_rounds_enough(rounds: int) -> None:
     found = [instant.aim for instant in instants(rounds, 11)]
-    assert len(found) == rounds and set(found) == set(aims.SAID)
+    assert len(found) == rounds and set(found) == set(kill_points.DESCRIPTIONS)
 
 
 def test_every_kind_of_transaction_is_drawn_and_binds_its_values() -> None:
@@ -178,17 +178,17 @@ def test_neither_server_is_reached_from_another_host_or_has_a_file_of_the_cluste
 
 
 # --- the report ------------------------------------------------------------------------------------------------------
-def one(number: int = 1, aim: str = aims.UNDER_LOAD, **changes: Any) -> dict[str, Any]:
+def one(number: int = 1, aim: str = kill_points.UNDER_LOAD, **changes: Any) -> dict[str, Any]:
     good: dict[str, Any] = {
-        **aims.draw(number, aims.seed_of(1, number, aim)).as_dict(),
+        **kill_points.draw(number, kill_points.seed_of(1, number, aim)).as_dict(),
         "transactions": 100,
         "largest": 4000,
         "seen": {},
-        "torn": 50 if aim == aims.WRITING else 0,
+        "torn": 50 if aim == kill_points.WRITING else 0,
         "committed": 1,
         "rolled_back": 0,
         "trimmed": 0,
-        "waiting": [2] if aim == aims.NO_ACKNOWLEDGER else [],
+        "waiting": [2] if aim == kill_points.NO_ACKNOWLEDGER else [],
         "there": 1,
         "absent": 1,
         **{key: [] for key in BROKEN},
@@ -215,7 +215,7 @@ def judged(
 
 
 def every() -> list[dict[str, Any]]:
-    return [one(number, aim) for number, aim in enumerate(aims.SAID, 1)]
+    return [one(number, aim) for number, aim in enumerate(kill_points.DESCRIPTIONS, 1)]
 
 
 @pytest.mark.parametrize("restored", [["t has 3 rows on the server, 2 replayed"], None])
@@ -256,10 +256,10 @@ def test_missing_rounds_or_missed_stages_fail() -> None:
     assert judged(every(), 7)["reasons"] == ["rounds: 6 of 7 rounds were done"]
     assert judged(every(), indexes=["entry: Corrupt"])["reasons"] == ["indexes: entry: Corrupt"]
     whole = every()
-    whole[list(aims.SAID).index(aims.WRITING)]["torn"] = 0
+    whole[list(kill_points.DESCRIPTIONS).index(kill_points.WRITING)]["torn"] = 0
     assert judged(whole)["reasons"] == ["stages: no binlog was torn while it was written"]
     calm = every()
-    calm[list(aims.SAID).index(aims.NO_ACKNOWLEDGER)]["waiting"] = []
+    calm[list(kill_points.DESCRIPTIONS).index(kill_points.NO_ACKNOWLEDGER)]["waiting"] = []
     assert {reason.partition(":")[0] for reason in judged(calm)["reasons"]} == {"waiting", "stages"}
     same = [one(number) for number in range(1, 7)]
     assert "no round was aimed at" in judged(same)["reasons"][0]

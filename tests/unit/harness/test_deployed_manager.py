@@ -15,7 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict 
 
 from harness import manager
 from harness.errors import HarnessError
-from harness.manager import BY, Manager, kept_out, reported
+from harness.manager import BY, Manager, manager_paused, parse_journal_report
 
 
 class Hosts:
@@ -91,11 +91,11 @@ def test_ready_resumes_its_own_pause_but_not_an_operators(
 
 def test_manager_is_resumed_after_an_exception() -> None:
     hosts = Hosts()
-    with pytest.raises(RuntimeError), kept_out(cluster(hosts)):
+    with pytest.raises(RuntimeError), manager_paused(cluster(hosts)):
         raise RuntimeError
     assert [command[0] for command in hosts.commands] == ["pause", "resume"]
     none = Hosts(active=False)
-    with kept_out(cluster(none)):
+    with manager_paused(cluster(none)):
         pass
     assert none.commands == []
 
@@ -118,18 +118,18 @@ def test_since_returns_new_finished_recoveries_oldest_first(monkeypatch: pytest.
 def test_the_report_is_at_the_end_of_the_journal() -> None:
     report = Report("run", "emergency", new_primary="db2", promoted_at=5.0).as_result()
     text = f'{{"what": "begin"}}\n{json.dumps({"what": "end", "report": report})}\n'
-    assert reported(text) == report
+    assert parse_journal_report(text) == report
     with pytest.raises(HarnessError, match="no final report"):
-        reported('{"what": "begin"}\n')
+        parse_journal_report('{"what": "begin"}\n')
 
 
 def test_monitor_only_manager_cannot_fail_over() -> None:
     access: Any = SimpleNamespace(members=(), admin=None, replication=None)
-    config = manager.watching(access, "c001")
+    config = manager.monitor_only_config(access, "c001")
     assert config.rules.dry_run and config.timing.tick == 0.5
-    assert manager.watching(access, "fine", 0.1).timing.tick == 0.1
+    assert manager.monitor_only_config(access, "fine", 0.1).timing.tick == 0.1
     with pytest.raises(HaError, match="never fails over"):
-        manager.never(config, Request("emergency"), "", "", "")
+        manager.refuse_failover(config, Request("emergency"), "", "", "")
 
 
 def test_until_healthy_waits_for_every_cluster(monkeypatch: pytest.MonkeyPatch) -> None:

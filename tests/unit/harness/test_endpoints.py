@@ -14,7 +14,7 @@ import pytest
 from harness import access
 from harness.access import Access, Endpoint
 from harness.errors import HarnessError
-from harness.probe import greets
+from harness.probe import mysql_responds
 
 HAPROXY = {"haproxy": ["10.0.1.3"], "haproxy_writer_port": "5000", "haproxy_reader_port": 5001}
 
@@ -50,4 +50,4 @@ def test_a_balancer_that_accepts_and_closes_is_not_a_server(greeting: bytes) -> 
                 connection.sendall(greeting)
 
         threading.Thread(target=serve, daemon=True).start()
-        assert greets(Endpoint(*listener.getsockname())) is bool(greeting)
+        assert mysql_responds(Endpoint(*listener.getsockname())) is bool(greeting)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 
-from harness.keeper import Taking, lines, taking
+from harness.keeper import Acquisition, lines, vip_acquisition
 
 VIP = "10.213.1.100"
 
@@ -27,13 +27,13 @@ def test_first_vip_acquisition_is_returned() -> None:
         (4.25, "candidate: no commit has been acknowledged"),
         (4.5, f"{VIP} taken on eth0: primary of term 5"),
     )
-    assert taking(lines(text), VIP) == Taking(2.0, 2.75)
+    assert vip_acquisition(lines(text), VIP) == Acquisition(2.0, 2.75)
 
 
 def test_vip_never_acquired_returns_none() -> None:
-    assert taking(lines(journal((1.0, "candidate: x"))), VIP) is None
-    assert taking(lines("-- No entries --\n"), VIP) is None
+    assert vip_acquisition(lines(journal((1.0, "candidate: x"))), VIP) is None
+    assert vip_acquisition(lines("-- No entries --\n"), VIP) is None
 
 
 def test_candidate_time_defaults_to_acquisition_time() -> None:
-    assert taking(lines(journal((3.0, f"{VIP} taken on eth0: x"))), VIP) == Taking(3.0, 3.0)
+    assert vip_acquisition(lines(journal((3.0, f"{VIP} taken on eth0: x"))), VIP) == Acquisition(3.0, 3.0)

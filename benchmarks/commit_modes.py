@@ -115,7 +115,7 @@ def switched(cluster: Cluster, primary: str, others: Sequence[str]) -> Iterator[
     finally:
         pool.close()
         _restore_settings(cluster, primary, others, compressed)
-        cluster.mend()
+        cluster.repair()
 
 
 def _restore_settings(cluster: Cluster, primary: str, others: Sequence[str], compressed: bool) -> None:

@@ -22,7 +22,7 @@ from harness.side_server import STATEMENT_SECONDS, Server
 UNDER_LOAD, NO_ACKNOWLEDGER, WRITING = "under_load", "no_acknowledger", "while_the_log_is_written"
 ALTERING, ROTATING, RECOVERING = "while_a_table_is_altered", "while_the_log_is_rotated", "again_while_it_recovers"
 
-SAID = {
+DESCRIPTIONS = {
     UNDER_LOAD: "at a random time",
     NO_ACKNOWLEDGER: "commits wait for an acknowledgement that never comes: in the binlog, not committed in the engine",
     WRITING: "a large transaction is being copied into the binlog",
@@ -57,12 +57,12 @@ class Instant:
 
 def seed_of(session: int, number: int, aim: str) -> int:
     """Return the seed of one round. It encodes the aim, so that one number replays the round."""
-    names = list(SAID)
+    names = list(DESCRIPTIONS)
     return random.Random(f"{session} {number}").randrange(1 << 28) * len(names) + names.index(aim)
 
 
 def aim_of(seed: int) -> str:
-    names = list(SAID)
+    names = list(DESCRIPTIONS)
     return names[seed % len(names)]
 
 

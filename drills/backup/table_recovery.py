@@ -11,7 +11,7 @@ import time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
-from drills.backup.asked import DrillOptions, Outcome
+from drills.backup.drill_options import DrillOptions, Outcome
 from drills.backup.methods import Deployed
 from drills.backup.stream import until
 from drills.errors import DrillError

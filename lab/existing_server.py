@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from docker.models.containers import Container
 
 from lab.config import Config
-from lab.progress import say
+from lab.progress import log_progress
 
 OWN_FILE = "/etc/mysql/mysql.conf.d/50-owner.cnf"
 SETTINGS: Mapping[str, tuple[str, ...]] = {
@@ -71,7 +71,7 @@ def make(config: Config, hosts: Mapping[str, Container], execute: Callable[[Cont
         return
     seed = config.seed or secrets.randbelow(1_000_000) + 1
     settings = draw(seed)
-    say(f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}")
+    log_progress(f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}")
     text = "[mysqld]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items())
     password = f"{secrets.token_urlsafe(12)}+aA1"
     for target in databases.values():

@@ -13,7 +13,7 @@ from benchmarks.figures import Series
 from benchmarks.result import Result
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.progress import say
+from harness.progress import log_progress
 from lab.errors import LabError
 
 EXPECTED_ERRORS = (HarnessError, HaError, LabError)
@@ -59,13 +59,13 @@ class SampleCollector:
                     raise KeyboardInterrupt from error
                 self.failures += 1
                 self.notes.append(f"not counted: {error}")
-                say(f"{self.name}: {self.notes[-1]}")
+                log_progress(f"{self.name}: {self.notes[-1]}")
                 if self.failures > max(self.runs // 4, 1):
                     raise
                 continue
             self.samples.append(value)
             self.conditions.append(watch.condition)
-            say(
+            log_progress(
                 f"{self.name} {len(self.samples)}/{self.runs}: {value:.4g} {self.unit} ({detail});"
                 f" load {watch.condition.load:.1f}, {time.monotonic() - began:.0f} s"
             )
@@ -98,5 +98,5 @@ def deferred_errors() -> Iterator[list[BaseException]]:
     except KeyboardInterrupt as interruption:
         errors.append(interruption)
     except EXPECTED_ERRORS as error:
-        say(f"{type(error).__name__}: {error}")
+        log_progress(f"{type(error).__name__}: {error}")
         errors.append(error)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from benchmarks.collected import SampleCollector, deferred_errors
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from harness.errors import HarnessError
 from lab.errors import LabError
 
