@@ -25,11 +25,11 @@ from pathlib import Path
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from benchmarks import clients
-from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series, percentile
 from benchmarks.interleave import alternating
 from benchmarks.log_source import USER, LogSource, log_source
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector
 from benchmarks.stream_lag import LAGS
 from harness import access
 from harness.cluster import Cluster
@@ -37,7 +37,7 @@ from harness.errors import HarnessError
 from harness.machine import Condition, Watch
 from harness.paths import WORK
 from harness.progress import log_progress
-from harness.streaming import Service, ResourceUsage
+from harness.streaming import ResourceUsage, Service
 
 NAME = "backup_stream"
 LAG_TARGET, CPU_TARGET, MEMORY_TARGET = 0.25, 3.0, 100.0

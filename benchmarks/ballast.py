@@ -66,7 +66,9 @@ def _fill(cluster: Cluster, name: str, target: int) -> str:
         statements = list(inserts(existing, target))
         for done in range(0, len(statements), _BATCH):
             _sql(cluster, name, "; ".join((_UNLOGGED, *statements[done : done + _BATCH])))
-            log_progress(f"{name}: {min(target, existing + (done + _BATCH) * _TRANSACTION_ROWS) * ROW_BYTES >> 20} MiB written")
+            log_progress(
+                f"{name}: {min(target, existing + (done + _BATCH) * _TRANSACTION_ROWS) * ROW_BYTES >> 20} MiB written"
+            )
     finally:
         _sql(cluster, name, f"SET GLOBAL super_read_only = {previous}")
     return _sql(cluster, name, f"SELECT COUNT(*), MAX(id) FROM {TABLE}")

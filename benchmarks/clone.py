@@ -135,7 +135,7 @@ class _Pair:
             statement_within=_STATEMENT,
             clone_within=_CLONE,
             restart_within=_RESTART,
-            say=lambda line, _seen: lines.append(line),
+            report_progress=lambda line, _seen: lines.append(line),
         )
         if isinstance(back, ours.PreparedClone):
             raise HarnessError("monitoring stopped before the clone finished")

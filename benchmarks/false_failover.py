@@ -51,7 +51,15 @@ from harness import access
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Condition, Watch
-from harness.manager import APPLICATION_HOST, CONTROL_HOST, UNIT, Manager, refuse_failover, until_healthy, monitor_only_config
+from harness.manager import (
+    APPLICATION_HOST,
+    CONTROL_HOST,
+    UNIT,
+    Manager,
+    monitor_only_config,
+    refuse_failover,
+    until_healthy,
+)
 from harness.progress import log_progress
 from harness.writer import Writer
 from lab.config import CHECKOUT

@@ -16,7 +16,6 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.group import PORT, Group
 from benchmarks.interleave import interleaved
 from benchmarks.manager_failover import (
@@ -30,6 +29,7 @@ from benchmarks.manager_failover import (
     Outages,
 )
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from harness.cluster import Cluster
 from harness.innodb_cluster import IN_TURN
 from harness.manager import APPLICATION_HOST

@@ -13,7 +13,6 @@ import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.figures import Series
 from benchmarks.interleave import interleaved
 from benchmarks.manager_failover import (
@@ -26,6 +25,7 @@ from benchmarks.manager_failover import (
     fence,
 )
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from drills.balancer.instance import Instance
 from harness.cluster import Cluster
 from harness.errors import HarnessError

@@ -20,11 +20,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.settings i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 from benchmarks.clients import CREATE, Clients
-from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import HIGHER, Series
 from benchmarks.interleave import alternating
 from benchmarks.manager_failover import MAX_FAULT_DELAY, READ_TIMEOUT
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector
 from harness import innodb_cluster
 from harness.access import Access
 from harness.cluster import Cluster

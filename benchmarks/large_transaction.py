@@ -25,10 +25,10 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks import session
-from benchmarks.sample_collector import SampleCollector
-from benchmarks.figures import Series
 from benchmarks.commit_modes import ASYNC, switched
+from benchmarks.figures import Series
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector
 from drills import judge, large_client
 from harness import manager
 from harness.cluster import Cluster

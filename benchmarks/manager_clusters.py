@@ -32,14 +32,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as Watching
 
 from benchmarks import manager_watch, session
-from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series, percentile
 from benchmarks.interleave import interleaved
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector
 from harness import access
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.manager import CONTROL_HOST, manager_paused, refuse_failover, until_healthy, monitor_only_config
+from harness.manager import CONTROL_HOST, manager_paused, monitor_only_config, refuse_failover, until_healthy
 from lab import faults
 from lab.config import CHECKOUT
 

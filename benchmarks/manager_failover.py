@@ -20,10 +20,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from benchmarks import session
-from benchmarks.sample_collector import SampleCollector, deferred_errors
 from benchmarks.interleave import interleaved
 from benchmarks.phases import Phases
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector, deferred_errors
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import KILLED, Hosts

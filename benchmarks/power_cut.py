@@ -14,9 +14,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
-from benchmarks.sample_collector import SampleCollector
 from benchmarks.figures import Series
 from benchmarks.result import Result
+from benchmarks.sample_collector import SampleCollector
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.manager import CONTROL_HOST

@@ -23,9 +23,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
 from benchmarks.clients import CREATE, TABLE, Clients, Outcome
+from benchmarks.commit_modes import MODES, STATEMENT, Mode, Switch, switched
 from benchmarks.figures import HIGHER, Series, percentile
 from benchmarks.interleave import interleaved
-from benchmarks.commit_modes import MODES, STATEMENT, Mode, Switch, switched
 from benchmarks.result import Result
 from harness.cluster import Cluster
 from harness.machine import Condition, Watch

@@ -63,7 +63,9 @@ def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Sequence[Resul
                 found.setdefault(size, []).append(seconds)
                 started.setdefault(size, []).append(up)
                 conditions.setdefault(size, []).append(watch.condition)
-                log_progress(f"{NAME} {size} MB, {number + 1}/{runs}: verified after {seconds:.2f} s (mysqld ready {up:.2f} s)")
+                log_progress(
+                    f"{NAME} {size} MB, {number + 1}/{runs}: verified after {seconds:.2f} s (mysqld ready {up:.2f} s)"
+                )
     results = [
         Result(
             f"{NAME}_{size}",

@@ -68,7 +68,9 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
                             samples[name].append(clients[name].insert(SECONDS, statement).throughput)
                 conditions.append(watch.condition)
                 percent, error = loss(samples[MYSQL_PORT], samples[WRITE_PORT])
-                log_progress(f"{NAME}_{workload} {number + 1}/{runs}: {percent:.1f} % so far, standard error {error:.1f}")
+                log_progress(
+                    f"{NAME}_{workload} {number + 1}/{runs}: {percent:.1f} % so far, standard error {error:.1f}"
+                )
             percent, error = loss(samples[MYSQL_PORT], samples[WRITE_PORT])
             phases = {name: Series("1/s", tuple(values), HIGHER) for name, values in samples.items()}
             yield Result(

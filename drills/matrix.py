@@ -72,6 +72,8 @@ def run(
                 cluster.hosts.heal()
                 cluster.repair()
     failed = sum(bool(found["violations"]) for found in results)
-    log_progress(f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}")
+    log_progress(
+        f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}"
+    )
     log_progress(f"written: {RESULTS / 'report.json'} and report.html")
     return 1 if failed else 0

@@ -160,7 +160,9 @@ def run(cluster: Cluster, minutes: float, seed: int, wanted: str, round_seed: in
         shutil.rmtree(RESULTS / scenario.name)
         if round_seed is not None or time.monotonic() - began > minutes * 60:
             break
-    log_progress(f"{len(results)} rounds, no violation; seed {seed}; {document(results, seed, driver.name)['outcomes']}")
+    log_progress(
+        f"{len(results)} rounds, no violation; seed {seed}; {document(results, seed, driver.name)['outcomes']}"
+    )
     return 0
 
 

@@ -92,7 +92,9 @@ class InnoDBCluster:
             found = self.observe()
             return found.state == state and not (state == status.OK and found.reasons)
 
-        wait_until(state_reached, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.observe().reasons), every=0.5)
+        wait_until(
+            state_reached, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.observe().reasons), every=0.5
+        )
 
     def repair(self) -> None:
         self.hosts.heal()

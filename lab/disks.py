@@ -49,7 +49,9 @@ def ensure(client: DockerClient, config: Config, host: str) -> str:
     except LabError as error:
         if config.disk == "loop" or existing:
             raise
-        log_progress(f"{host}: cannot mount a loop device ({error}); using a Docker volume, so disk_full is unavailable")
+        log_progress(
+            f"{host}: cannot mount a loop device ({error}); using a Docker volume, so disk_full is unavailable"
+        )
         image_file(config, host).unlink(missing_ok=True)
         return _ensure_volume(client, config, host)
 

@@ -71,7 +71,9 @@ def make(config: Config, hosts: Mapping[str, Container], execute: Callable[[Cont
         return
     seed = config.seed or secrets.randbelow(1_000_000) + 1
     settings = draw(seed)
-    log_progress(f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}")
+    log_progress(
+        f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}"
+    )
     text = "[mysqld]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items())
     password = f"{secrets.token_urlsafe(12)}+aA1"
     for target in databases.values():

@@ -16,7 +16,7 @@ import docker.errors
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import existing_server, bridges, disks, image, installation, keys, labels
+from lab import bridges, disks, existing_server, image, installation, keys, labels
 from lab.config import ALL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
@@ -174,7 +174,9 @@ def _up_one(config: Config, host: str, recipe: Recipe) -> None:
         install_key(target, recipe.public_key)
     target.reload()
     if target.attrs["Config"]["Image"] != recipe.image:
-        log_progress(f"{host} runs an older image ({target.attrs['Config']['Image']}); update with: make lab-down lab-up")
+        log_progress(
+            f"{host} runs an older image ({target.attrs['Config']['Image']}); update with: make lab-down lab-up"
+        )
     if target.status == "paused":
         target.unpause()
     elif target.status != "running":

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from drills.backup import broken, broken_restore, judge, methods, table_recovery, point_in_time, restores, stream
+from drills.backup import broken, broken_restore, judge, methods, point_in_time, restores, stream, table_recovery
 from drills.backup.drill_options import DrillOptions, Outcome
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS

@@ -117,7 +117,9 @@ def _stuck(unit: str) -> Callable[[BalancerStage, ServerState], list[Check]]:
 
         def routed() -> bool:
             return (
-                pid() not in (frozen, "0") and bool(stage.haproxy.status()["primary"]) and mysql_responds(stage.haproxy.writer)
+                pid() not in (frozen, "0")
+                and bool(stage.haproxy.status()["primary"])
+                and mysql_responds(stage.haproxy.writer)
             )
 
         frozen = pid()

@@ -411,7 +411,9 @@ def failed_result(output: str) -> dict[str, Any]:
 def log_round(what: Mapping[str, Any]) -> None:
     """Log a one-line result of a round."""
     broken = [f"{one['name']}: {one['said']}" for one in what["checks"] if one["holds"] is not True]
-    log_progress(f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)")
+    log_progress(
+        f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)"
+    )
 
 
 RUN_ERRORS = (HarnessError, DrillError, HaError, LabError)

@@ -22,10 +22,10 @@ from typing import Any
 import pymysql
 
 from drills.errors import DrillError
-from drills.two_phase import kill_points, clients, contents, load, mutants, recovery, report
-from drills.two_phase.kill_points import Instant
+from drills.two_phase import clients, contents, kill_points, load, mutants, recovery, report
 from drills.two_phase.binlog import scan
 from drills.two_phase.clients import CommitProgress
+from drills.two_phase.kill_points import Instant
 from drills.two_phase.replay import Replay
 from drills.two_phase.settings import REPLAY, SUBJECT
 from harness.backup_host import Backups, backed_up

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from .pip_settings import write_for
 from .checkout_tools import CHECKOUT, HOME, TREE, run
+from .pip_settings import write_for
 
 PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
 # The file under which ansible-test 2.19 expects the bootstrap script that it would otherwise download.

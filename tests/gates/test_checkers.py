@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from . import leaks, make_commands, pip_settings, role_specs, checkout_tools
+from . import checkout_tools, leaks, make_commands, pip_settings, role_specs
 
 SPECS = """
 argument_specs:

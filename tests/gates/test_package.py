@@ -13,8 +13,8 @@ from typing import Any
 import yaml
 
 from . import leaks
-from .test_documentation import fail_on_findings, modules
 from .checkout_tools import CHECKOUT, NAME, WORK, files, run
+from .test_documentation import fail_on_findings, modules
 
 # A certified collection must work with only these directories.
 KEPT = ("meta", "plugins", "roles", "playbooks")

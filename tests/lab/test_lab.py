@@ -15,10 +15,10 @@ from typing import Any
 import pytest
 
 from lab import (
-    existing_server,
     collection_tree,
     config,
     engine,
+    existing_server,
     faults,
     hosts,
     image,

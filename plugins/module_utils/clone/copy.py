@@ -317,7 +317,7 @@ def follow(
     restart_within: float,
     should_pause: Optional[Callable[[Progress, float], bool]] = None,
     progress: Optional[Callable[[], None]] = None,
-    say: Optional[Callable[[str, Progress], None]] = None,
+    report_progress: Optional[Callable[[str, Progress], None]] = None,
 ) -> Union[Session, PreparedClone]:
     """Monitor a clone until it ends, across lost connections and the automatic or manual restart of mysqld.
 
@@ -353,8 +353,8 @@ def follow(
                 session.close()
             session = None
             monitor.away(error, now)
-        if say is not None:
-            say(monitor.line(now), monitor.seen)
+        if report_progress is not None:
+            report_progress(monitor.line(now), monitor.seen)
         now = time.monotonic()
         if should_pause is not None and should_pause(monitor.seen, now - monitor.started):
             if session is not None:

@@ -157,7 +157,7 @@ def _monitor(
         clone_within=request.clone_within,
         restart_within=request.clone_within,
         should_pause=should_pause,
-        say=on_progress,
+        report_progress=on_progress,
     )
     if isinstance(done, PreparedClone):
         return DirectoryReport(True, begun.donor, (), under_way=done, line=latest[0], progress=latest[1])

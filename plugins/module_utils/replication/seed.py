@@ -339,7 +339,7 @@ class _Seeding:
             clone_within=self._options.clone_within,
             restart_within=self._options.restart,
             should_pause=should_pause,
-            say=record_progress,
+            report_progress=record_progress,
         )
 
     def _wait_and_finish(

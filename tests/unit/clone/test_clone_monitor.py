@@ -93,7 +93,7 @@ class ScriptedRecipient:
             "db4",
             options.pop("begun", BEGUN),
             self.connect,
-            say=lambda text, seen: self.lines.append(text),
+            report_progress=lambda text, seen: self.lines.append(text),
             **{**given, **options},
         )
 

@@ -178,7 +178,10 @@ def test_page_shows_the_error_of_an_incomplete_round() -> None:
 
 def test_waiting_statements_are_distinct() -> None:
     assert len(workload.inserts(5000)) == 5000
-    last = [statements[-1] for statements in (*workload.inserts(3), *workload.changes(), *workload.definitions(), *workload.large())]
+    last = [
+        statements[-1]
+        for statements in (*workload.inserts(3), *workload.changes(), *workload.definitions(), *workload.large())
+    ]
     assert len(set(last)) == len(last) - 1  # two end with COMMIT
     assert workload.distributed()[0][-1].startswith("XA PREPARE")
 

@@ -16,7 +16,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import SETTINGS
 
 from drills.errors import DrillError
-from drills.two_phase import kill_points, clients, load, recovery, report
+from drills.two_phase import clients, kill_points, load, recovery, report
 from drills.two_phase import run as two_phase
 from drills.two_phase.binlog import Scan
 from drills.two_phase.clients import CommitProgress, beyond

@@ -95,10 +95,10 @@ class Stage:
         return self.verdicts[0] if len(self.verdicts) == 1 else self.verdicts.pop(0)
 
     def follow(
-        self, name: str, begun: PreparedClone, connect: Any, *, should_pause: Any, say: Any, **_options: Any
+        self, name: str, begun: PreparedClone, connect: Any, *, should_pause: Any, report_progress: Any, **_options: Any
     ) -> Any:
         self.log.append("follow")
-        say("a line", Progress("In Progress", "today"))
+        report_progress("a line", Progress("In Progress", "today"))
         ended = self.ends[0] if len(self.ends) == 1 else self.ends.pop(0)
         return SESSION if ended else begun
 

@@ -92,7 +92,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
             statement_within=within,
             clone_within=job.timeouts.copy,
             restart_within=start,
-            say=report_progress,
+            report_progress=report_progress,
         )
     except HaError as error:
         if error.evidence.get("errno") != _WRONG_PATH:
