@@ -331,8 +331,8 @@ def row_rechecks(servers: Servers, rows: int, runs: int) -> Result:
 
     def rate(name: str, chosen: Sequence[tuple[int]]) -> float:
         seconds, again = recheck_rows(servers, name, chosen)
-        if again.difference_count or again.restless or again.rows != len(chosen):
-            raise HarnessError(f"{name}: {again.difference_count} rows differ, {again.restless} keep changing")
+        if again.difference_count or again.unstable or again.rows != len(chosen):
+            raise HarnessError(f"{name}: {again.difference_count} rows differ, {again.unstable} keep changing")
         return len(chosen) / seconds
 
     variants = {data.SYSBENCH: lambda: rate(data.SYSBENCH, keys), data.WIDE: lambda: rate(data.WIDE, wide)}

@@ -69,7 +69,7 @@ class ReplicaProgress:
             or self.lagging
             or rechecked_rows.pending
             or rechecked_rows.difference_count
-            or rechecked_rows.restless
+            or rechecked_rows.unstable
             or rechecked_rows.ahead
         )
 
@@ -268,7 +268,7 @@ class WholeTable:
             [key for key in {**primary_rows, **replica_rows} if primary_rows.get(key) != replica_rows.get(key)]
         )
         if max(len(primary_rows), len(replica_rows)) > self._listed:
-            replica.recheck.restless += 1  # rows were inserted faster than they could be listed; some were not checked
+            replica.recheck.unstable += 1  # rows were inserted faster than they could be listed; some were not checked
 
     @property
     def _listed(self) -> int:
@@ -332,12 +332,12 @@ class WholeTable:
             result = replica.problem
         elif rechecked_rows.ahead:
             result = self._make_result(name, *AHEAD)
-        elif rechecked_rows.restless:
+        elif rechecked_rows.unstable:
             result = self._make_result(
                 name,
                 findings.UNSTABLE,
                 "rows_restless",
-                f"{rechecked_rows.restless} rows kept changing faster than they could be compared",
+                f"{rechecked_rows.unstable} rows kept changing faster than they could be compared",
                 "Run the check again under a lower write load,"
                 " or raise lock_timeout (in a playbook: mysql_ha_consistency_limits).",
             )

@@ -172,7 +172,7 @@ class Multiset:
 
     def _find_differences(self) -> TableResult:
         found: dict[str, Mismatch] = {}
-        number = restless = 0
+        number = unstable = 0
         stopped = ""
         capped = False
         parts = max(self._limits.differences, 1)
@@ -183,7 +183,7 @@ class Multiset:
                     raise _Stopped("stopped early: too many differences (max_differences)")
                 rows = self._recount(self._suspect_digests(waiting, parts))
                 number += len(rows.different)
-                restless += len(rows.restless)
+                unstable += len(rows.unstable)
                 free_slots = self._limits.rechecking.listed - len(found)
                 found.update(sorted(rows.different.items())[: max(free_slots, 0)])
                 # With in-flight transactions, a differing bucket may contain no real difference.
@@ -198,7 +198,7 @@ class Multiset:
             self._make_result(
                 findings.DIFFERENT,
                 "too_many_rows" if capped else "rows_differ",
-                counted + (f"; {restless} kept changing" if restless else "") + (f"; {stopped}" if stopped else ""),
+                counted + (f"; {unstable} kept changing" if unstable else "") + (f"; {stopped}" if stopped else ""),
                 "Review the differences, rebuild the replica (playbook replace_server), and add a primary key.",
             ),
             difference_count=max(number, 1),

@@ -97,7 +97,7 @@ class Recheck:
         self.keys: list[Key] = []
         self.difference_count = 0
         self.rows = 0
-        self.restless = 0
+        self.unstable = 0
         self.ahead = 0
         """Rows that differ while the replica is ahead of the primary."""
 
@@ -129,10 +129,10 @@ class Recheck:
         different = dict(settling.different)
         if different and not self._limits.exact:
             different = self._confirm_after_primary_catches_up(different)
-        if settling.restless:
-            restless = self._under_lock(list(settling.restless))
-            different.update({key: each for key, each in restless.items() if each is not None})
-            self.restless += sum(each is None for each in restless.values())
+        if settling.unstable:
+            unstable = self._under_lock(list(settling.unstable))
+            different.update({key: each for key, each in unstable.items() if each is not None})
+            self.unstable += sum(each is None for each in unstable.values())
         if different:
             self._record_differences(different)
 
@@ -179,7 +179,7 @@ class Recheck:
             if on_primary.get(key) == seen.on_primary:
                 left[key] = seen
             else:
-                self.restless += 1
+                self.unstable += 1
         return left
 
     # --- hot rows ----------------------------------------------------------------------------------------------------

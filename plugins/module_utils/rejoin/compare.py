@@ -371,7 +371,7 @@ class _Comparer:
             return
         if settling.different:
             self._record_difference(Difference(named.schema, named.table, "count"))
-        elif settling.restless:
+        elif settling.unstable:
             self._skip(f"{named.schema}.{named.table}: rows that kept changing")
 
     def _table(self, named: TableName) -> Optional[_Table]:
@@ -435,8 +435,8 @@ class _Comparer:
             why = "the read timed out" if error.errno == _INTERRUPTED else f"the read failed with error {error.errno}"
             self._skip(f"{named.schema}.{named.table}: {why}")
             return
-        if settling.restless:
-            self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(settling.restless))
+        if settling.unstable:
+            self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(settling.unstable))
         if settling.different:
             self._report_rows(table, lookups, settling.different)
 
@@ -509,7 +509,7 @@ class _Comparer:
             if each.on_primary is None or each.on_replica is None:
                 kind = "only_on_returning" if each.on_primary is None else "only_on_primary"
             self._record_difference(Difference(named.schema, named.table, kind))
-        if settling.restless:
+        if settling.unstable:
             self._skip(f"{named.schema}.{named.table}: its definition keeps changing")
 
     def _show_create(self, session: Session, sql: str) -> Optional[str]:

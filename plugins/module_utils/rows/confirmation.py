@@ -62,6 +62,6 @@ class MismatchTracker(Generic[K]):
         return {identity: each for identity, each in (self.open or {}).items() if each.times >= self._confirmed_by}
 
     @property
-    def restless(self) -> dict[K, Mismatch]:
+    def unstable(self) -> dict[K, Mismatch]:
         """Return the mismatches that kept changing and are not confirmed."""
         return {identity: each for identity, each in (self.open or {}).items() if each.times < self._confirmed_by}

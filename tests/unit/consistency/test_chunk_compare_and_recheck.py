@@ -395,7 +395,7 @@ def test_row_missing_on_both_servers_matches() -> None:
     again = rechecking(world, Replica(world, "r", {}))
     again.add([(1,), (2,)])
     again.flush()
-    assert (again.rows, again.difference_count, again.restless) == (2, 0, 0)
+    assert (again.rows, again.difference_count, again.unstable) == (2, 0, 0)
 
 
 def test_duplicate_key_is_rechecked_once() -> None:
@@ -436,7 +436,7 @@ def mutant(target: Any, name: str, value: Any) -> Iterator[None]:
         yield
 
 
-def restless(make: Callable[[int], Writer]) -> Callable[[int], World]:
+def unstable(make: Callable[[int], Writer]) -> Callable[[int], World]:
     def world(seed: int) -> World:
         rows = numbers(25)
         made = World(rows, writer=make(seed))
@@ -490,7 +490,7 @@ def test_unmutated_code_passes_the_mutant_scenarios() -> None:
         findings.DIFFERENT,
         {(5, findings.VALUE), (7, findings.MISSING), (61, findings.EXTRA)},
     )
-    for make in (busy(0.5, 0.1), busy(10.0), *map(restless, (flipping, toggling, churning))):
+    for make in (busy(0.5, 0.1), busy(10.0), *map(unstable, (flipping, toggling, churning))):
         assert verdicts(make) <= {findings.PASS, findings.UNSTABLE}
 
 
@@ -498,11 +498,11 @@ def test_unmutated_code_passes_the_mutant_scenarios() -> None:
     ("target", "name", "value", "make"),
     [
         (recheck, "ROW_CONFIRMED_BY", 1, busy(2.0, 1.0)),  # one round is enough
-        (recheck, "ROW_CONFIRMED_BY", confirmation.CONFIRMED_BY, restless(toggling)),  # three rounds are enough
-        (recheck, "ROW_CONFIRMED_BY", confirmation.CONFIRMED_BY, restless(flipping)),
+        (recheck, "ROW_CONFIRMED_BY", confirmation.CONFIRMED_BY, unstable(toggling)),  # three rounds are enough
+        (recheck, "ROW_CONFIRMED_BY", confirmation.CONFIRMED_BY, unstable(flipping)),
         (recheck, "wait_executed", no_barrier, busy(10.0)),  # no wait for the replica
         (recheck, "executed", always(""), busy(10.0)),  # it waits for the wrong GTIDs
-        (recheck.Recheck, "_while_locked", gtids_before, restless(churning)),  # a missing row counts as locked
+        (recheck.Recheck, "_while_locked", gtids_before, unstable(churning)),  # a missing row counts as locked
     ],
 )
 def test_mutants_that_report_false_differences(

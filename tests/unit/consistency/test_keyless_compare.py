@@ -277,11 +277,11 @@ def test_short_run_still_produces_a_result() -> None:
     for there, here, verdict in (("xyz", "xyz", "pass"), ("xyz", "xyy", "different")):
         two = ServerPair(there, here)
         assert two.compare(until=two.world.now).verdict == verdict
-    restless = ServerPair("xyz", "xyy")
-    restless.world.writer = lambda world: world.commit(T, 2, f"v{world.count}")
-    result = restless.compare(until=restless.world.now)
+    unstable = ServerPair("xyz", "xyy")
+    unstable.world.writer = lambda world: world.commit(T, 2, f"v{world.count}")
+    result = unstable.compare(until=unstable.world.now)
     assert (result.verdict, result.code) == ("unstable", "rows_restless")
-    assert restless.scans("p") == 3
+    assert unstable.scans("p") == 3
 
 
 def test_unstable_rows_are_counted_alongside_differences() -> None:

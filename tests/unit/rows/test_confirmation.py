@@ -16,7 +16,7 @@ def test_single_match_settles_a_row() -> None:
     settling.see({"a": "1", "b": "1"}, {"a": "1", "b": "0"})
     assert not settling.settled and settling.open is not None and set(settling.open) == {"b"}
     settling.see({"a": "2", "b": "2"}, {"a": "1", "b": "2"})
-    assert settling.settled and not settling.different and not settling.restless
+    assert settling.settled and not settling.different and not settling.unstable
 
 
 def test_difference_is_confirmed_when_primary_row_is_unchanged() -> None:
@@ -31,7 +31,7 @@ def test_constantly_changing_row_is_not_a_difference() -> None:
     settling = MismatchTracker()
     for number in range(20):
         settling.see({"a": str(number)}, {"a": str(number - 1)})
-    assert not settling.settled and not settling.different and len(settling.restless) == 1
+    assert not settling.settled and not settling.different and len(settling.unstable) == 1
 
 
 @pytest.mark.parametrize("on_primary", [{}, {"a": "1"}])
