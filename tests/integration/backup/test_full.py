@@ -30,8 +30,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from containers import WITHOUT_SYNC
-from pair import Pair
-from playing import ROOT, Call, play
+from module_runner import ROOT, Call, play
+from replica_pair import Pair
 from waiting import eventually
 
 from lab import installation

@@ -15,7 +15,7 @@ import pytest
 import scratch
 import yaml
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
-from playing import ROOT
+from module_runner import ROOT
 from waiting import eventually
 
 _ROLE = yaml.safe_load((ROOT / "roles" / "backup" / "vars" / "main.yml").read_text())

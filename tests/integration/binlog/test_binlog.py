@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 from containers import WITHOUT_SYNC, docker, image
-from playing import run_module
+from module_runner import run_module
 
 CHECKOUT = Path(__file__).resolve().parents[3]
 CONFIG = """[mysqld]

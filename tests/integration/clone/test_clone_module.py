@@ -20,7 +20,7 @@ import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.facts import read_clone_facts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import STALL_AFTER
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
-from playing import run_module
+from module_runner import run_module
 from waiting import eventually
 
 SLOW = {"data_bandwidth": 6, "progress_every": 1}

@@ -21,7 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.busi
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business.check import Limits, Report, run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.executed import wait_executed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
-from pair import PASSWORD, Pair
+from replica_pair import PASSWORD, Pair
 from scratch import Server
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "roles" / "consistency" / "files" / "assertions"

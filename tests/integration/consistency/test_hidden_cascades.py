@@ -17,8 +17,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.archive i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.compare import Comparison, compare
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
-from pair import PASSWORD, Pair
-from playing import Call, run
+from module_runner import Call, run
+from replica_pair import PASSWORD, Pair
 
 ENGINE = "loose_innodb_native_foreign_keys=ON"
 FAMILY = (

@@ -15,15 +15,15 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-import playing
+import module_runner
 import pymysql
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
-from pair import PASSWORD, Pair
-from playing import Call, run_module
+from module_runner import Call, run_module
+from replica_pair import PASSWORD, Pair
 from waiting import eventually
 
 MODULE = "mysql_consistency"
@@ -84,12 +84,12 @@ class CheckedPair(Pair):
 
     def compare(self, *, check: bool = False, **more: Any) -> dict[str, Any]:
         """Run the module and return its result, whatever the verdict."""
-        (result,) = playing.run(Call(MODULE, self.given(fail_on_difference=False, **more), check))
+        (result,) = module_runner.run(Call(MODULE, self.given(fail_on_difference=False, **more), check))
         assert not result["failed"], result
         return result
 
     def refused(self, **more: Any) -> dict[str, Any]:
-        (result,) = playing.run(Call(MODULE, self.given(**more)))
+        (result,) = module_runner.run(Call(MODULE, self.given(**more)))
         assert result["failed"], result
         return result
 
@@ -110,7 +110,7 @@ def pair(farm: Any) -> CheckedPair:
 
 
 def test_all_modes_together_pass_and_change_nothing(pair: CheckedPair) -> None:
-    before = scratch.everything([pair.primary, pair.replica])
+    before = scratch.snapshot_servers([pair.primary, pair.replica])
     asked = {"modes": ["whole", "snapshot", "business"], "assertions": ASSERTIONS, "admin_user": scratch.ADMIN,
              "admin_password": scratch.ADMIN_PASSWORD}  # fmt: skip
     for check in (False, True):
@@ -121,7 +121,7 @@ def test_all_modes_together_pass_and_change_nothing(pair: CheckedPair) -> None:
         }
         assert {each["name"] for each in result["assertions"]} == {each["name"] for each in ASSERTIONS}
         assert result["counts"]["rows"] == 2 * (900 + 3 + 2)
-    assert scratch.everything([pair.primary, pair.replica]) == before
+    assert scratch.snapshot_servers([pair.primary, pair.replica]) == before
     assert pair.replica.replica()["Replica_SQL_Running"] == "Yes"
     pair.primary.sql("UPDATE run.account SET balance = balance + 1 WHERE id = 1")
     pair.caught_up()

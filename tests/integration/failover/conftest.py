@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import playing
+import module_runner
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.faults import VARIABLE
-from heart import Heart, Mouth
+from fake_keeper import HeartbeatWriter, OutOfBandHeartbeatSender
 
 
 class Failover:
@@ -28,8 +28,9 @@ class Failover:
         return {**given, **options}
 
     def start(self, *, fault: str = "", check: bool = False, **options: Any) -> subprocess.Popen[str]:
-        return playing.start(
-            playing.Call("mysql_failover", self.arguments(**options), check), **({VARIABLE: fault} if fault else {})
+        return module_runner.start(
+            module_runner.Call("mysql_failover", self.arguments(**options), check),
+            **({VARIABLE: fault} if fault else {}),
         )
 
     def result(self, process: subprocess.Popen[str]) -> dict[str, Any]:
@@ -46,10 +47,10 @@ class Failover:
 @pytest.fixture
 def lossless(fresh: Any, tmp_path: Path) -> Iterator[Any]:
     """Return a factory: ``lossless(3)`` gives ``(cluster, failover)``, with heartbeats being written on s1."""
-    hearts: list[Heart | Mouth] = []
+    hearts: list[HeartbeatWriter | OutOfBandHeartbeatSender] = []
 
-    def start_out_of_band_heartbeat(cluster: Any) -> Mouth:
-        hearts.append(Mouth(cluster))
+    def start_out_of_band_heartbeat(cluster: Any) -> OutOfBandHeartbeatSender:
+        hearts.append(OutOfBandHeartbeatSender(cluster))
         return hearts[-1]
 
     def make(count: int = 3, **desired: Any) -> tuple[Any, Failover]:
@@ -57,10 +58,10 @@ def lossless(fresh: Any, tmp_path: Path) -> Iterator[Any]:
 
         cluster = fresh(count)
         cluster.converge(**desired)
-        hearts.append(Heart(cluster, 1, 1))
+        hearts.append(HeartbeatWriter(cluster, 1, 1))
         cluster.heart = hearts[-1]
         cluster.start_out_of_band_heartbeat = lambda: start_out_of_band_heartbeat(cluster)
-        cluster.start_heartbeat = lambda number, term: hearts.append(Heart(cluster, number, term))
+        cluster.start_heartbeat = lambda number, term: hearts.append(HeartbeatWriter(cluster, number, term))
         return cluster, Failover(cluster, scratch, tmp_path / "journal")
 
     yield make

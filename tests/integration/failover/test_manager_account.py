@@ -22,7 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, out_of_band_heartbeat, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
-from waiting import PATIENCE, eventually
+from waiting import DEFAULT_TIMEOUT, eventually
 
 MANAGER, PASSWORD = "lossless_manager", "manager'\\canary%s"
 ACCOUNT = accounts.Account(MANAGER, "%", accounts.MANAGER)
@@ -58,7 +58,7 @@ class Watching:
 
     def close(self) -> None:
         self.manager.stop()
-        self._thread.join(PATIENCE)
+        self._thread.join(DEFAULT_TIMEOUT)
         self.manager.close()
         self.history.close()
 

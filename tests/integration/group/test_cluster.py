@@ -113,7 +113,7 @@ def test_refused_migration_and_check_mode_change_nothing(before):
     s1.sql("DROP TABLE bank.`no key`")
     s3.sql("SET GLOBAL default_table_encryption = OFF")
     before.everywhere(s1)
-    was = scratch.everything(before.servers)
+    was = scratch.snapshot_servers(before.servers)
     assert "s1: bootstrap the group" in before.converge(migrate=True, check=True).plan
     before.semi_sync.farm.certify(3, "-other", authority=scratch.Authority("other"))
     wrong = DesiredState(migrate=True, ca="/scratch/ca-other.pem")
@@ -121,7 +121,7 @@ def test_refused_migration_and_check_mode_change_nothing(before):
         run.converge(before.cluster(), wrong, ExecutionOptions(PASSWORD))
     with pytest.raises(HaError, match="rejects recovery_password"):
         run.converge(before.cluster(), DesiredState(migrate=True, ca="/scratch/ca.pem"), ExecutionOptions("another"))
-    assert scratch.everything(before.servers) == was
+    assert scratch.snapshot_servers(before.servers) == was
     assert [each.status("Rpl_semi_sync_replica_status") for each in before.servers[1:]] == ["ON", "ON"]
 
 

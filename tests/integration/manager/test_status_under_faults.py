@@ -18,9 +18,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
-from heart import Heart
+from fake_keeper import HeartbeatWriter
 from scratch import docker
-from waiting import PATIENCE, eventually
+from waiting import DEFAULT_TIMEOUT, eventually
 
 SMALL = "/dev/shm"
 """A file system of 64 MiB in the container."""
@@ -51,7 +51,7 @@ class MonitoredCluster:
 
 @contextmanager
 def monitoring(cluster: Any, place: Path, **config: Any) -> Iterator[MonitoredCluster]:
-    heart = Heart(cluster, 1, 1)
+    heart = HeartbeatWriter(cluster, 1, 1)
     monitored = MonitoredCluster(cluster, place, **config)
     thread = threading.Thread(target=monitored.manager.run)
     thread.start()
@@ -92,7 +92,7 @@ def test_replica_with_full_disk_blocks_failover(small_relay_disk: Any, tmp_path:
         assert [obstacle["code"] for obstacle in explained["obstacles"]] == ["too_few_frozen"]
         docker("exec", s3.container, "rm", f"{SMALL}/filler")
         # MySQL checks for free space once a minute.
-        eventually(lambda: monitored.assessment.level == "well", 2 * PATIENCE, what="a healthy status")
+        eventually(lambda: monitored.assessment.level == "well", 2 * DEFAULT_TIMEOUT, what="a healthy status")
         executed = s1.value("@@GLOBAL.gtid_executed")
         assert s3.value(f"WAIT_FOR_EXECUTED_GTID_SET('{executed}', 20)") == 0
 

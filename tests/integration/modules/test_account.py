@@ -9,7 +9,7 @@ from typing import Any
 import pymysql
 import pytest
 import scratch
-from playing import Call, play
+from module_runner import Call, play
 from waiting import eventually
 
 MODULE = "mysql_account"
@@ -108,9 +108,9 @@ def servers(lossless: Any) -> Any:
 
 def test_each_duty_gets_exactly_its_grants_and_a_second_run_changes_nothing(servers: Any) -> None:
     primary, replica = servers[:2]
-    untouched = scratch.everything(servers)
+    untouched = scratch.snapshot_servers(servers)
     planned, _printed = play(*(call(primary, duty, True, password=PASSWORD) for duty in GRANTS))
-    assert scratch.everything(servers) == untouched
+    assert scratch.snapshot_servers(servers) == untouched
     calls = [call(primary, duty, password=PASSWORD) for duty in GRANTS]
     results, printed = play(*calls, *calls, call(primary, "monitor"))
     made, again = results[: len(GRANTS)], results[len(GRANTS) : -1]
@@ -135,9 +135,9 @@ def test_account_password_and_grants_are_fixed_and_dropped_account_is_recreated(
     play(call(primary, "monitor", password=PASSWORD))
     primary.sql("GRANT SELECT ON *.* TO t_monitor@'%'", "REVOKE PROCESS ON *.* FROM t_monitor@'%'")
     primary.sql("ALTER USER t_monitor@'%' REQUIRE NONE ACCOUNT LOCK")
-    untouched = scratch.everything(servers)
+    untouched = scratch.snapshot_servers(servers)
     (planned,), _printed = play(call(primary, "monitor", True, password=NEW))
-    assert scratch.everything(servers) == untouched
+    assert scratch.snapshot_servers(servers) == untouched
     (done, again), printed = play(*[call(primary, "monitor", password=NEW)] * 2)
     assert planned["changes"] == done["changes"]
     assert {"change the TLS requirement", "revoke SELECT on *.*"} < set(done["changes"])
@@ -169,14 +169,14 @@ def test_account_password_and_grants_are_fixed_and_dropped_account_is_recreated(
 
 def test_replica_is_unchanged_and_new_server_gets_no_errant_transaction(servers: Any, stray: scratch.Server) -> None:
     replica = servers[1]
-    untouched = scratch.everything([*servers, stray])
+    untouched = scratch.snapshot_servers([*servers, stray])
     logged = stray.sql(stray.farm.dialect.binary_log_status)
     (left, planned), _printed = play(
         call(replica, "clone", password=PASSWORD), call(stray, "clone", True, password=PASSWORD)
     )
     assert (left["changed"], left["via"], left["changes"]) == (False, "replication", [])
     assert (planned["changed"], planned["via"]) == (True, "local")
-    assert scratch.everything([*servers, stray]) == untouched
+    assert scratch.snapshot_servers([*servers, stray]) == untouched
     (made, again), _printed = play(*[call(stray, "clone", password=PASSWORD)] * 2)
     assert made["changed"] and not again["changed"]
     assert stray.sql(stray.farm.dialect.binary_log_status) == logged, "the change was written to the binlog"

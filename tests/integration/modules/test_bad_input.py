@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 import scratch
-from playing import Call, run
+from module_runner import Call, run
 
 INFO, FAILOVER, REPLICATION = "mysql_topology_info", "mysql_failover", "mysql_replication"
 MEMBER = "mysql_member"
@@ -197,7 +197,7 @@ def module_runs(lossless: Any, stray: scratch.Server, tmp_path: Path) -> dict[st
         return _told
     farm = lossless.farm
     farm.certify(1, "-foreign", authority=scratch.Authority("somebody else"))
-    untouched = scratch.everything([*lossless.servers, stray])
+    untouched = scratch.snapshot_servers([*lossless.servers, stray])
     with fake_server("5.5.5-10.11.6-MariaDB-0+deb12u1") as mariadb, fake_server("5.7.44-log") as old:
         field = Environment(lossless, stray, mariadb, old)
         for certificate in ("", "-expired", "-foreign"):
@@ -215,7 +215,7 @@ def module_runs(lossless: Any, stray: scratch.Server, tmp_path: Path) -> dict[st
                 _told[case.name] = [
                     ModuleRun(module, [next(results) for _mode in MODES[module]]) for module in case.codes
                 ]
-    assert scratch.everything([*lossless.servers, stray]) == untouched, "something was changed"
+    assert scratch.snapshot_servers([*lossless.servers, stray]) == untouched, "something was changed"
     return _told
 
 

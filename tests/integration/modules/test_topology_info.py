@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from heart import Heart
-from playing import Call, play
+from fake_keeper import HeartbeatWriter
+from module_runner import Call, play
 from waiting import eventually
 
 MODULE = "mysql_topology_info"
@@ -34,7 +34,7 @@ def settings(cluster: Any) -> list[Any]:
     """Return the state that reading must not change. Heartbeats continue, so GTID sets are compared by origin."""
     return [
         [server.split(":")[0] for server in str(what[0]).split(",")] + list(what[1:])
-        for what in scratch.everything([s for s in cluster.servers if s.name not in cluster.paused])
+        for what in scratch.snapshot_servers([s for s in cluster.servers if s.name not in cluster.paused])
     ]
 
 
@@ -54,7 +54,7 @@ def test_topology_info_matches_servers_when_healthy_and_degraded(lossless: Any) 
     lossless.paused = set()
     s1, s2, s3 = lossless.servers
     number = int(s1.value("(SELECT MAX(term) FROM lossless_ha.term)"))
-    heart = Heart(lossless, 1, number)
+    heart = HeartbeatWriter(lossless, 1, number)
     try:
         assert_healthy(lossless, topology_info(lossless), number)
 

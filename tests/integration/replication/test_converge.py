@@ -13,7 +13,7 @@ import pymysql
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from scratch import everything
+from scratch import snapshot_servers
 from waiting import eventually
 
 
@@ -111,18 +111,18 @@ class Writer:
 def test_three_empty_servers_become_lossless_and_a_second_run_changes_nothing(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
-    untouched = everything(cluster.servers)
+    untouched = snapshot_servers(cluster.servers)
     planned = cluster.converge(check=True)
     assert planned.changed
-    assert everything(cluster.servers) == untouched
+    assert snapshot_servers(cluster.servers) == untouched
     report = cluster.converge()
     assert [s["sentence"] for s in report.steps] == [s["sentence"] for s in planned.steps]
     assert_lossless(s1, [s2, s3])
-    settled = everything(cluster.servers)
+    settled = snapshot_servers(cluster.servers)
     again = cluster.converge()
     assert not again.changed
     assert not cluster.converge(check=True).changed
-    assert everything(cluster.servers) == settled
+    assert snapshot_servers(cluster.servers) == settled
     s1.sql("CREATE DATABASE after", "CREATE TABLE after.t (id INT PRIMARY KEY)", "INSERT INTO after.t VALUES (1)")
     assert s1.status("Rpl_semi_sync_source_no_tx") == "0"
     assert int(s1.status("Rpl_semi_sync_source_yes_tx")) >= 3
@@ -209,9 +209,9 @@ def test_stopped_replicas_are_started_and_lose_no_relay_log(fresh: Any) -> None:
     s1.sql("INSERT INTO app.t VALUES (1), (2)")
     s2.sql("STOP REPLICA IO_THREAD")
     s3.sql("STOP REPLICA IO_THREAD")
-    untouched = everything(cluster.servers)
+    untouched = snapshot_servers(cluster.servers)
     assert {s["step"] for s in cluster.converge(check=True).steps} == {"StartThreads"}
-    assert everything(cluster.servers) == untouched
+    assert snapshot_servers(cluster.servers) == untouched
     cluster.converge()
     assert_lossless(s1, [s2, s3])
     assert s2.value("(SELECT COUNT(*) FROM app.t)") == 2
@@ -393,14 +393,14 @@ def test_errant_transactions_are_refused_with_the_set_and_cloned_away_when_expen
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY)", "INSERT INTO app.t VALUES (1)")
     caught_up(s1, s3)
     s3.sql("SET GLOBAL super_read_only = OFF", "INSERT INTO app.t VALUES (666)", "SET GLOBAL super_read_only = ON")
-    untouched = everything(cluster.servers)
+    untouched = snapshot_servers(cluster.servers)
     reasons = refusal(cluster.converge)
     assert s3.uuid() in reasons["errant_transactions"]["evidence"]["gtids"]
     assert "expendable" in reasons["errant_transactions"]["next_step"]
     refusal(lambda: cluster.converge(check=True))
-    assert everything(cluster.servers) == untouched
+    assert snapshot_servers(cluster.servers) == untouched
     assert cluster.converge(check=True, expendable=frozenset({"s3"})).changed
-    assert everything(cluster.servers) == untouched
+    assert snapshot_servers(cluster.servers) == untouched
     report = cluster.converge(expendable=frozenset({"s3"}))
     kinds = [s["step"] for s in report.steps]
     assert kinds.index("LockOut") < kinds.index("WriteTerm") < kinds.index("Clone"), "wiped while registered"
@@ -448,7 +448,7 @@ def test_all_reasons_are_listed_at_once(fresh: Any) -> None:
         "CREATE TABLE app.old (id INT PRIMARY KEY) ENGINE=MyISAM",
         "SET GLOBAL super_read_only = ON",
     )
-    untouched = everything(cluster.servers)
+    untouched = snapshot_servers(cluster.servers)
     reasons = refusal(lambda: cluster.converge(survive=("city",)))
     assert set(reasons) == {
         "tables_without_primary_key",
@@ -462,7 +462,7 @@ def test_all_reasons_are_listed_at_once(fresh: Any) -> None:
     level = reasons["disaster_level_not_survived"]["evidence"]
     assert (level["k_required"], level["possible"]) == (3, False)
     assert reasons["settings_drift"]["evidence"]["drift"][0]["name"] == "sync_binlog"
-    assert everything(cluster.servers) == untouched
+    assert snapshot_servers(cluster.servers) == untouched
 
 
 def test_duplicate_identities_are_refused(fresh: Any) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from playing import run_module
+from module_runner import run_module
 
 
 def run(cluster: Any, *, check: bool = False, fails: bool = False, **options: Any) -> tuple[dict[str, Any], str]:

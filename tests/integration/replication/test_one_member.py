@@ -17,8 +17,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.memb
     STOP,
     TAKE_OUT,
 )
-from playing import Call, play
-from scratch import docker, everything
+from module_runner import Call, play
+from scratch import docker, snapshot_servers
 from test_converge import Writer, acknowledgers, caught_up, executed, refusal, term
 from waiting import eventually
 
@@ -115,10 +115,10 @@ def test_hung_member_is_taken_out_and_cannot_acknowledge_when_it_resumes(lossles
 
 def test_operation_that_would_block_writes_or_lose_data_is_refused(lossless: Any) -> None:
     s1, s2, s3 = lossless.servers
-    before = everything(lossless.servers)
+    before = snapshot_servers(lossless.servers)
     for operation in (TAKE_OUT, STOP, REPOINT, START):
         assert refused(lossless, operation, "s1") == {"member_is_primary"}
-    assert everything(lossless.servers) == before
+    assert snapshot_servers(lossless.servers) == before
     s2.sql("STOP REPLICA")
     eventually(lambda: s1.status("Rpl_semi_sync_source_clients") == "1")
     for operation in (TAKE_OUT, STOP):
@@ -160,7 +160,7 @@ def test_replica_with_the_wrong_source_is_repointed_and_keeps_its_relay_log(loss
 
 
 def test_check_mode_plan_matches_the_real_run(lossless: Any) -> None:
-    before = everything(lossless.servers)
+    before = snapshot_servers(lossless.servers)
 
     def call(state: str, *, check: bool = False) -> Call:
         given = lossless.arguments("mysql_member", name="s3", state=state, reason="new disk")
@@ -178,4 +178,4 @@ def test_check_mode_plan_matches_the_real_run(lossless: Any) -> None:
     assert again["changed"] is False
     assert back["changed"]
     assert_whole(lossless)
-    assert [row[1:] for row in everything(lossless.servers)] == [row[1:] for row in before]
+    assert [row[1:] for row in snapshot_servers(lossless.servers)] == [row[1:] for row in before]

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from playing import Call, play
+from module_runner import Call, play
 
 from .scratch import V6, Host, Site, eventually
 
