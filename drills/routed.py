@@ -99,5 +99,5 @@ def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
         cluster.hosts.heal()
     cluster.repair()
     manager.ready(cluster.primary().name)
-    log_progress("the cluster is whole, and the manager is ready for the next failover")
+    log_progress("the cluster is repaired, and the manager is ready for the next failover")
     return 1 if found["violations"] else 0

@@ -1,5 +1,5 @@
 ---
-# An example of mysql_ha_upgrade_tasks, for MySQL that was unpacked from an archive: a link says which release is used.
+# An example of mysql_ha_upgrade_tasks, for MySQL that was unpacked from an archive: a symlink selects the release.
 # Variable: next_release, its directory.
 - name: Point the link to the next release
   ansible.builtin.file:

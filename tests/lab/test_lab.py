@@ -212,7 +212,7 @@ def test_collection_tree_links_to_the_checkout(tmp_path: Path) -> None:
     assert (root / "ansible_collections/lossless/mysql_ha/galaxy.yml").exists()
 
 
-def test_the_verdict_comes_last(tmp_path: Path) -> None:
+def test_verdict_is_the_last_line_of_the_output(tmp_path: Path) -> None:
     report = tmp_path / "report.json"
     report.write_text('{"verdict": "PASS", "lost_commits": 0, "phases": []}')
     assert verdict.render(verdict.load(report)).splitlines() == ["  lost commits: 0", "VERDICT: PASS"]

@@ -27,7 +27,7 @@ def drill(scenario: str, mutant: str = "") -> tuple[int, dict[str, Any]]:
         timeout=2400,
         check=False,
     )
-    assert "the cluster is whole" in done.stdout, playbooks.end(done.stdout)
+    assert "the cluster is repaired" in done.stdout, playbooks.end(done.stdout)
     return done.returncode, json.loads(REPORT.read_text())
 
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Arrows go one way, deciders are pure, and nothing waits or swallows errors where nobody looks.
+"""Imports go in one direction, planners are pure, and only listed functions sleep or catch every exception.
 
-Everything is read from the source, nothing is imported. The rules are those of docs/architecture.md; ``findings`` is
-run on small bad trees as well, to show that each rule can fail.
+The source is parsed, never imported. The rules are those of docs/architecture.md. ``findings`` also runs on small
+invalid trees, to show that each rule can fail.
 """
 
 from __future__ import annotations
@@ -18,34 +18,35 @@ import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections.lossless.mysql_ha."
-GLUE = "ansible"
+# The only file of module_utils that imports Ansible.
+ADAPTER = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
-GROUND = frozenset({"gtid", "errors", "refusal", "coerce", "units", "service_log"})
+BASE = frozenset({"gtid", "errors", "refusal", "coerce", "units", "service_log"})
 
-_READING = frozenset({"ground", "server", "topology"})
+_READING = frozenset({"base", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
 _REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
-# Which rooms a room may use besides itself. A room that is not here is a finding: decide where it belongs.
-ROOMS: dict[str, frozenset[str]] = {
-    "ground": frozenset(),
-    "config_file": frozenset({"ground"}),
+# The other packages that each package may import. An unlisted package is a finding: add it with its dependencies.
+PACKAGES: dict[str, frozenset[str]] = {
+    "base": frozenset(),
+    "config_file": frozenset({"base"}),
     "durable_file": frozenset(),
     "fault_points": frozenset(),
-    "journal": frozenset({"ground", "durable_file"}),
-    "http_service": frozenset({"ground"}),
+    "journal": frozenset({"base", "durable_file"}),
+    "http_service": frozenset({"base"}),
     "prometheus": frozenset(),
-    "service_runner": frozenset({"ground"}),
+    "service_runner": frozenset({"base"}),
     "atomic_json": frozenset(),
     "hook_environment": frozenset(),
     "html_style": frozenset(),
     "html_frame": frozenset({"html_style"}),
-    "server": frozenset({"ground"}),
-    "topology": frozenset({"ground", "server"}),
-    "binlog": frozenset({"ground"}),
-    "rows": frozenset({"ground", "server"}),
+    "server": frozenset({"base"}),
+    "topology": frozenset({"base", "server"}),
+    "binlog": frozenset({"base"}),
+    "rows": frozenset({"base", "server"}),
     "clone": _READING,
     "replication": _READING | {"binlog", "clone"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
@@ -53,28 +54,28 @@ ROOMS: dict[str, frozenset[str]] = {
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"},
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
-    # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
+    # The caller runs the consistency check on the copy: a backup that verifies itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json"},
     "restore": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "consistency", "atomic_json"},
     "verification": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "backup", "restore", "consistency", "atomic_json"},
-    # InnoDB Cluster. It and the rooms of semi-sync do not know each other; the manager knows both.
+    # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
-    "router": frozenset({"ground", "server"}) | _SERVICE,
+    "router": frozenset({"base", "server"}) | _SERVICE,
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
     | {"http_service", "journal", "failover", "group", "hook_environment"},
 }
-DECIDERS = frozenset(
+PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}
 )
-"""Files of these names say that they are pure, and so are checked."""
+"""Files with these names must be marked "Pure.", which subjects them to the purity rule."""
 
-# What is used of these is pure in itself and lives in a file that is not.
-PURE_BUT_FOR = {
+# Pure names that a pure file may import from an impure module: (pure file, module): names.
+PURE_IMPORTS = {
     ("rejoin/plan.py", "binlog/tail.py"): "Tail",
     ("rejoin/plan.py", "binlog/transactions.py"): "Transaction",
     ("backup/offsite/download_plan.py", "backup/repository.py"): "FULL, STREAM",
@@ -92,7 +93,7 @@ PURE_BUT_FOR = {
     ("manager/status.py", "manager/full_check.py"): "FullCheck",
     ("manager/status.py", "manager/view.py"): "View",
 }
-# The clock, chance, the network, files and other processes: for a decider they are arguments.
+# The clock, randomness, the network, files and other processes: a planner receives them as arguments.
 IMPURE_MODULES = frozenset(
     {
         "time",
@@ -122,70 +123,68 @@ IMPURE_MODULES = frozenset(
 )
 IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 
-# Where waiting is the work: (file, function): why.
+# Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
+INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
-    ("roles/drill/files/manager_client.py", "wait_for"): "a manager that acts in its own time",
+    ("roles/drill/files/manager_client.py", "wait_for"): "the manager to act",
     ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",
     ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",
-    ("plugins/module_utils/backup/stream/control.py", "start"): "a service that connects",
-    ("plugins/module_utils/backup/repository.py", "_acquire_lock"): "another process that writes there",
-    ("plugins/module_utils/backup/full/service.py", "take"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/failover/effects.py", "wait"): "the window in which silence is evidence",
-    ("plugins/module_utils/failover/effects.py", "connected"): "receivers that connect",
-    ("plugins/module_utils/journal.py", "_lock"): "another run that ends",
-    ("plugins/module_utils/server/local.py", "_connect"): "a server that starts",
-    ("plugins/module_utils/server/local.py", "resume"): "a server whose replication comes back",
-    ("plugins/module_utils/server/stop_guard.py", "guard"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/rejoin/peers.py", "ask"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/rejoin/disk_space.py", "wait"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/rejoin/reopen.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/rejoin/compare.py", "compare"): "a row in flight on the primary that comes to rest",
-    ("plugins/module_utils/consistency/recheck.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/chunk_compare.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/keyless_compare.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/throttle.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/run.py", "run"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/snapshot.py", "at_one_gtid"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/recent/by_time.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/recent/by_binlog.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/recent/activity.py", "activity"): "handed in, so that tests do not wait",
-    (
-        "plugins/module_utils/clone/copy.py",
-        "follow",
-    ): "a copy that is at work, and a server that starts again after it",
-    ("plugins/module_utils/backup/background.py", "follow_in_background"): "a backup that another process takes",
-    ("plugins/module_utils/backup/background.py", "kill_running"): "a process that was killed",
-    ("plugins/module_utils/backup/full/logical.py", "pause"): "no more bytes a second than are allowed",
-    ("plugins/module_utils/backup/full/tool_process.py", "suspend"): "likewise",
-    ("plugins/module_utils/backup/full/snapshot.py", "open_together"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/restore/wait_for_archiver.py", "read"): "until the stream has compressed a file",
-    ("plugins/module_utils/restore/instance.py", "start"): "a server that starts",
-    ("plugins/module_utils/restore/instance.py", "stop"): "a server that ends",
-    ("plugins/module_utils/restore/table/replica_throttle.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/restore/table/merge.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/replication/repoint.py", "_wait"): "threads of a replica start and stop by themselves",
-    ("plugins/module_utils/replication/repoint.py", "wait_executed"): "an applier that works",
-    ("plugins/module_utils/replication/effects.py", "wait"): "a replica that receives",
-    ("plugins/module_utils/replication/effects.py", "_until"): "a connection that comes up",
-    ("plugins/module_utils/replication/semi_sync.py", "_until_active"): "semi-sync that becomes active",
-    ("plugins/module_utils/server/local.py", "online"): "a member that joins its group",
-    ("plugins/module_utils/group/effects.py", "_until"): "a group that elects, a member that recovers",
-    ("plugins/module_utils/group/effects.py", "_wait"): "a group that expels a member",
-    ("plugins/module_utils/group/effects.py", "_change"): "a member that starts or stops by itself",
+    ("plugins/module_utils/backup/stream/control.py", "start"): "the binlog archiver to connect",
+    ("plugins/module_utils/backup/repository.py", "_acquire_lock"): "another process to release the repository lock",
+    ("plugins/module_utils/backup/full/service.py", "take"): INJECTED,
+    ("plugins/module_utils/failover/effects.py", "wait"): "a period in which the primary must send nothing",
+    ("plugins/module_utils/failover/effects.py", "connected"): "receivers to connect",
+    ("plugins/module_utils/journal.py", "_lock"): "another run to end",
+    ("plugins/module_utils/server/local.py", "_connect"): "mysqld to start",
+    ("plugins/module_utils/server/local.py", "resume"): "replication to resume",
+    ("plugins/module_utils/server/stop_guard.py", "guard"): INJECTED,
+    ("plugins/module_utils/rejoin/peers.py", "ask"): INJECTED,
+    ("plugins/module_utils/rejoin/disk_space.py", "wait"): INJECTED,
+    ("plugins/module_utils/rejoin/reopen.py", "__init__"): INJECTED,
+    ("plugins/module_utils/rejoin/compare.py", "compare"): "a changing row on the primary to settle",
+    ("plugins/module_utils/consistency/recheck.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/chunk_compare.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/keyless_compare.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/throttle.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/run.py", "run"): INJECTED,
+    ("plugins/module_utils/consistency/snapshot.py", "at_one_gtid"): INJECTED,
+    ("plugins/module_utils/consistency/recent/by_time.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/recent/by_binlog.py", "__init__"): INJECTED,
+    ("plugins/module_utils/consistency/recent/activity.py", "activity"): INJECTED,
+    ("plugins/module_utils/clone/copy.py", "follow"): "the clone to finish, and mysqld to restart after it",
+    ("plugins/module_utils/backup/background.py", "follow_in_background"): "a backup in another process to finish",
+    ("plugins/module_utils/backup/background.py", "kill_running"): "a killed process to exit",
+    ("plugins/module_utils/backup/full/logical.py", "pause"): "the rate limit",
+    ("plugins/module_utils/backup/full/tool_process.py", "suspend"): "the rate limit",
+    ("plugins/module_utils/backup/full/snapshot.py", "open_together"): INJECTED,
+    ("plugins/module_utils/restore/wait_for_archiver.py", "read"): "the binlog archiver to compress a file",
+    ("plugins/module_utils/restore/instance.py", "start"): "mysqld to start",
+    ("plugins/module_utils/restore/instance.py", "stop"): "mysqld to stop",
+    ("plugins/module_utils/restore/table/replica_throttle.py", "__init__"): INJECTED,
+    ("plugins/module_utils/restore/table/merge.py", "__init__"): INJECTED,
+    ("plugins/module_utils/replication/repoint.py", "_wait"): "replication threads to start or stop",
+    ("plugins/module_utils/replication/repoint.py", "wait_executed"): "the applier to catch up",
+    ("plugins/module_utils/replication/effects.py", "wait"): "a replica to receive transactions",
+    ("plugins/module_utils/replication/effects.py", "_until"): "a connection to be established",
+    ("plugins/module_utils/replication/semi_sync.py", "_until_active"): "semi-sync to become active",
+    ("plugins/module_utils/server/local.py", "online"): "a member to join its group",
+    ("plugins/module_utils/group/effects.py", "_until"): "a primary election, or a member's recovery",
+    ("plugins/module_utils/group/effects.py", "_wait"): "the group to expel a member",
+    ("plugins/module_utils/group/effects.py", "_change"): "a member to finish starting or stopping",
     ("plugins/module_utils/group/service.py", "main"): "the other members, after a power cut",
-    ("roles/drill/files/fault.py", "until"): "a process that stops",
+    ("roles/drill/files/fault.py", "until"): "a process to stop",
 }
-# Where every error is caught: (file, function): why.
+# Functions that may catch every exception: (file, function): reason.
 MAY_CATCH_ALL = {
-    ("plugins/module_utils/server/pool.py", "_run_into_future"): "handed on to whoever asks for the thread's result",
+    ("plugins/module_utils/server/pool.py", "_run_into_future"): "passed to the caller through the future",
 }
-# What a module imports besides its glue and the rooms: (file, module): why.
+# What an Ansible module may import besides module_utils and MODULE_STDLIB: (file, import): reason.
 MODULE_EXTRAS = {
-    ("plugins/modules/mysql_binlog_archive.py", "socket"): "says on which host it ran",
-    ("plugins/modules/mysql_binlog_archive.py", "time"): "says when it ran",
-    ("plugins/modules/mysql_consistency.py", "time"): "says when it ran",
-    ("plugins/modules/mysql_rejoin.py", "socket"): "says on which host it ran",
-    ("plugins/modules/mysql_rejoin.py", "time"): "says when it ran",
+    ("plugins/modules/mysql_binlog_archive.py", "socket"): "reports the host on which it ran",
+    ("plugins/modules/mysql_binlog_archive.py", "time"): "reports when it ran",
+    ("plugins/modules/mysql_consistency.py", "time"): "reports when it ran",
+    ("plugins/modules/mysql_rejoin.py", "socket"): "reports the host on which it ran",
+    ("plugins/modules/mysql_rejoin.py", "time"): "reports when it ran",
 }
 MODULE_STDLIB = frozenset({"__future__", "typing", "dataclasses"})
 
@@ -196,7 +195,7 @@ def _parsed(path: Path, _changed: int) -> ast.Module:
 
 
 class Source:
-    """One Python file, and what it imports."""
+    """A parsed Python file and its imports."""
 
     def __init__(self, root: Path, path: Path) -> None:
         self.root = root
@@ -206,12 +205,12 @@ class Source:
         self.utils = root / "plugins" / "module_utils"
 
     @property
-    def inside(self) -> str:
-        """The path below module_utils, or the empty text."""
+    def utils_path(self) -> str:
+        """Return the path relative to module_utils; empty for a file outside it."""
         return self.path.relative_to(self.utils).as_posix() if self.utils in self.path.parents else ""
 
     def imports(self) -> Iterator[str]:
-        """Absolute names of modules; those of our own rooms as ``@server/session.py``."""
+        """Yield the absolute name of each imported module; those in module_utils as ``@server/session.py``."""
         for node in ast.walk(self.tree):
             if isinstance(node, ast.Import):
                 for alias in node.names:
@@ -221,7 +220,7 @@ class Source:
                     yield self._target(node, alias.name)
 
     def absolute(self) -> Iterator[str]:
-        """The modules that are named in full, as they are written."""
+        """Yield the modules of absolute imports, as they are written."""
         for node in ast.walk(self.tree):
             if isinstance(node, ast.Import):
                 yield from (alias.name for alias in node.names)
@@ -245,7 +244,7 @@ class Source:
         return self._file(self.utils.joinpath(*module[len(prefix) :].strip(".").split(".")), name)
 
     def _file(self, place: Path, name: str) -> str:
-        """The file that ``from place import name`` reads."""
+        """Return the file that ``from place import name`` reads."""
         for candidate in (
             place / f"{name}.py",
             place / name / "__init__.py",
@@ -257,7 +256,7 @@ class Source:
         return f"@missing/{place.name}.{name}"
 
     def functions(self) -> Iterator[tuple[str, ast.AST]]:
-        """Every node with the name of the function it stands in."""
+        """Yield every node with the name of its enclosing function."""
 
         def walk(node: ast.AST, function: str) -> Iterator[tuple[str, ast.AST]]:
             for child in ast.iter_child_nodes(node):
@@ -277,87 +276,87 @@ def sources(root: Path, *folders: str) -> list[Source]:
     ]
 
 
-def says_pure(source: Source) -> bool:
-    """Whether its own first words promise it."""
+def is_marked_pure(source: Source) -> bool:
+    """Return whether the file's docstring marks it as pure."""
     return bool(re.search(r"\bPure[.:;]", ast.get_docstring(source.tree) or ""))
 
 
-def room_of(inside: str) -> str:
-    """``server/session.py`` is in server, ``gtid.py`` is on the ground."""
-    first, slash, _rest = inside.partition("/")
+def package_of(utils_path: str) -> str:
+    """Return a file's package: ``server`` for ``server/session.py``, ``base`` for ``gtid.py``."""
+    first, slash, _rest = utils_path.partition("/")
     if slash:
         return first
     stem = first.removesuffix(".py")
-    return "ground" if stem in GROUND or stem == "__init__" else stem
+    return "base" if stem in BASE or stem == "__init__" else stem
 
 
-# --- the rules: each yields sentences --------------------------------------------------------------------------------
-def wrong_arrows(root: Path) -> Iterator[str]:
-    """Between the rooms of module_utils."""
+# --- rules: each yields one message per violation ---------------------------------------------------------------------
+def dependency_violations(root: Path) -> Iterator[str]:
+    """Report imports between the packages of module_utils that PACKAGES does not allow."""
     for source in sources(root, "plugins/module_utils"):
-        room = room_of(source.inside)
-        if room == GLUE:
+        package = package_of(source.utils_path)
+        if package == ADAPTER:
             continue
-        if room not in ROOMS:
-            yield f"{source.name}: the room {room!r} is not in ROOMS"
+        if package not in PACKAGES:
+            yield f"{source.name}: the package {package!r} is not in PACKAGES"
             continue
         for target in source.absolute():
             if target.startswith("ansible_collections"):
-                yield f"{source.name} imports {target}: rooms import each other relatively"
+                yield f"{source.name} imports {target}: packages import each other relatively"
         for target in source.imports():
             if not target.startswith("@"):
                 continue
-            other = room_of(target[1:])
+            other = package_of(target[1:])
             if target.startswith(("@missing/", "@outside/")):
-                yield f"{source.name} imports {target[1:]}, which is not there"
-            elif other != room and other not in ROOMS[room]:
-                yield f"{source.name} imports {target[1:]}: {room} may not use {other}"
+                yield f"{source.name} imports {target[1:]}, which does not exist"
+            elif other != package and other not in PACKAGES[package]:
+                yield f"{source.name} imports {target[1:]}: {package} may not use {other}"
 
 
-def strangers(root: Path) -> Iterator[str]:
-    """ansible, pymysql, the lab, the tests, and imports that nobody can read."""
+def forbidden_imports(root: Path) -> Iterator[str]:
+    """Report misplaced imports of ansible and pymysql, imports of the lab or tests, and dynamic imports."""
     for source in sources(root, "plugins"):
         for target in source.imports():
             top = target.split(".")[0]
-            if top == "ansible" and source.inside != f"{GLUE}.py" and not source.name.startswith(CONTROLLER):
-                yield f"{source.name} imports ansible: only module_utils/{GLUE}.py does, and plugins of the controller"
-            if top == "pymysql" and source.inside != "server/session.py":
-                yield f"{source.name} imports pymysql: only server/session.py does"
+            if top == "ansible" and source.utils_path != f"{ADAPTER}.py" and not source.name.startswith(CONTROLLER):
+                yield f"{source.name} imports ansible: only module_utils/{ADAPTER}.py and controller plugins may"
+            if top == "pymysql" and source.utils_path != "server/session.py":
+                yield f"{source.name} imports pymysql: only server/session.py may"
             if top in ("lab", "tests") or target.startswith((f"{COLLECTION}lab", f"{COLLECTION}tests")):
                 yield f"{source.name} imports {target}: the collection ships without it"
             if top == "importlib":
-                yield f"{source.name} imports importlib: an import has to be seen in the source"
+                yield f"{source.name} imports importlib: imports must be static"
         for _function, node in source.functions():
             if isinstance(node, ast.Name) and node.id == "__import__":
-                yield f"{source.name} calls __import__: an import has to be seen in the source"
+                yield f"{source.name} calls __import__: imports must be static"
 
 
-def busy_modules(root: Path) -> Iterator[str]:
-    """A module is documentation, arguments and one call."""
+def logic_in_modules(root: Path) -> Iterator[str]:
+    """Report logic in an Ansible module, which is only documentation, arguments and one call."""
     for source in sources(root, "plugins/modules"):
         for target in source.imports():
             ours = target.startswith("@") and not target.startswith(("@missing/", "@outside/"))
             if not (ours or target in MODULE_STDLIB or (source.name, target) in MODULE_EXTRAS):
-                yield f"{source.name} imports {target}: a module imports module_utils.{GLUE} and rooms"
+                yield f"{source.name} imports {target}: a module may import only module_utils"
         for _function, node in source.functions():
             if isinstance(node, (ast.While, ast.AsyncFor)):
-                yield f"{source.name}:{node.lineno} loops: that is work of a room"
+                yield f"{source.name}:{node.lineno} loops: move the loop into module_utils"
 
 
-def impure(root: Path) -> Iterator[str]:
-    """Deciders take the clock, chance and the network as arguments."""
+def purity_violations(root: Path) -> Iterator[str]:
+    """Report I/O in pure files: planners take the clock, randomness and the network as arguments."""
     every = sources(root, "plugins/module_utils")
-    pure = {source.inside for source in every if says_pure(source)}
+    pure = {source.utils_path for source in every if is_marked_pure(source)}
     for source in every:
-        if source.inside not in pure:
+        if source.utils_path not in pure:
             continue
         for target in source.imports():
             top = target.split(".")[0]
             if target.startswith("@"):
-                package = target.endswith("/__init__.py") or target == "@__init__.py"
-                if target[1:] not in pure and not package and (source.inside, target[1:]) not in PURE_BUT_FOR:
+                is_init = target.endswith("/__init__.py") or target == "@__init__.py"
+                if target[1:] not in pure and not is_init and (source.utils_path, target[1:]) not in PURE_IMPORTS:
                     yield f"{source.name} is pure and imports {target[1:]}, which is not"
-            elif (source.inside, target) in PURE_BUT_FOR:
+            elif (source.utils_path, target) in PURE_IMPORTS:
                 continue
             elif top in IMPURE_MODULES or top not in sys.stdlib_module_names:
                 yield f"{source.name} is pure and imports {target}"
@@ -367,7 +366,7 @@ def impure(root: Path) -> Iterator[str]:
 
 
 def _all_errors(node: ast.expr | None) -> bool:
-    """Whether an except clause, or suppress(), names every error."""
+    """Return whether an except clause, or suppress(), catches every exception."""
     if node is None:
         return True
     if isinstance(node, ast.Tuple):
@@ -394,105 +393,107 @@ def swallowed_errors(root: Path) -> Iterator[str]:
 
 
 def sleeps(root: Path) -> Iterator[str]:
-    """Waiting by the clock, instead of for what is waited for. A reference counts: it will be called."""
+    """Report sleeps outside MAY_SLEEP: code should wait for a condition. A reference to time.sleep counts too."""
     for source in sources(root, "plugins", "roles"):
         for function, node in source.functions():
             slept = isinstance(node, ast.Attribute) and node.attr == "sleep" and getattr(node.value, "id", "") == "time"
-            taken = (
+            imported = (
                 isinstance(node, ast.ImportFrom) and node.module == "time" and "sleep" in {a.name for a in node.names}
             )
-            if (slept or taken) and (source.name, function) not in MAY_SLEEP:
+            if (slept or imported) and (source.name, function) not in MAY_SLEEP:
                 yield f"{source.name}:{node.lineno} sleeps in {function or 'the file'}"  # type: ignore[attr-defined]
 
 
-def drills_that_know_the_collection(root: Path) -> Iterator[str]:
-    """What judges a failover shares no code with it."""
+def collection_imports_in_drill_role(root: Path) -> Iterator[str]:
+    """Report imports of the collection in the drill role, which must share no code with the failover it checks."""
     for source in sources(root, "roles/drill"):
         for target in source.imports():
             if target.startswith(("@", "ansible")):
-                yield f"{source.name} imports {target}: a drill shares no code with what it judges"
+                yield f"{source.name} imports {target}: a drill shares no code with what it checks"
 
 
-def circles_around_the_lab(root: Path) -> Iterator[str]:
-    """Each of these folders may use those before it."""
+def tooling_dependency_violations(root: Path) -> Iterator[str]:
+    """Report imports against the order lab, harness, drills, benchmarks: each may import only those before it."""
     order = ("lab", "harness", "drills", "benchmarks")
     for number, folder in enumerate(order):
         for source in sources(root, folder):
             for target in source.imports():
                 if target.split(".")[0] in order[number + 1 :]:
-                    yield f"{source.name} imports {target}: {folder} may not use what rests on it"
+                    yield f"{source.name} imports {target}: {folder} may not use code that depends on it"
 
 
 RULES: tuple[Callable[[Path], Iterator[str]], ...] = (
-    wrong_arrows,
-    strangers,
-    busy_modules,
-    impure,
+    dependency_violations,
+    forbidden_imports,
+    logic_in_modules,
+    purity_violations,
     swallowed_errors,
     sleeps,
-    drills_that_know_the_collection,
-    circles_around_the_lab,
+    collection_imports_in_drill_role,
+    tooling_dependency_violations,
 )
 
 
 def findings(root: Path) -> list[str]:
-    return [sentence for rule in RULES for sentence in rule(root)]
+    return [message for rule in RULES for message in rule(root)]
 
 
 # --- this checkout ---------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
-def test_the_collection(rule: Callable[[Path], Iterator[str]]) -> None:
+def test_checkout_follows_the_rule(rule: Callable[[Path], Iterator[str]]) -> None:
     assert list(rule(CHECKOUT)) == []
 
 
-def test_a_group_rests_on_topology_only_through_the_copying_of_a_server() -> None:
+def test_group_depends_on_topology_only_through_clone_copy() -> None:
     used = {
         name for path in CHECKOUT.glob("plugins/module_utils/group/*.py") for name in Source(CHECKOUT, path).imports()
     }
     assert {name for name in used if name.startswith(("@topology", "@clone"))} == {"@clone/copy.py"}
 
 
-def test_the_order_of_the_rooms_has_no_circle() -> None:
-    for room, allowed in ROOMS.items():
+def test_package_dependencies_are_acyclic_and_transitive() -> None:
+    for package, allowed in PACKAGES.items():
         for other in allowed:
-            assert room not in ROOMS[other], f"{room} and {other}"
-            assert ROOMS[other] <= allowed, f"{room} may use {other}, so it may use what that rests on"
+            assert package not in PACKAGES[other], f"{package} and {other}"
+            assert PACKAGES[other] <= allowed, (
+                f"{package} may use {other}, so it must list the dependencies of {other} too"
+            )
 
 
-def test_the_page_says_the_same() -> None:
-    """The last column of docs/architecture.md is made from ROOMS: ``python tests/unit/test_architecture.py``."""
+def test_architecture_page_lists_the_allowed_imports() -> None:
+    """``python tests/unit/test_architecture.py`` generates the last column of docs/architecture.md from PACKAGES."""
     page = (CHECKOUT / "docs" / "architecture.md").read_text(encoding="utf-8")
-    assert with_uses(page) == page
-    rooms = {room for room in ROOMS if (CHECKOUT / "plugins" / "module_utils" / room).is_dir()}
-    assert rooms == set(re.findall(r"^\| `(\w+)/` \|", page, re.MULTILINE)) & set(ROOMS)
+    assert with_allowed_imports(page) == page
+    packages = {package for package in PACKAGES if (CHECKOUT / "plugins" / "module_utils" / package).is_dir()}
+    assert packages == set(re.findall(r"^\| `(\w+)/` \|", page, re.MULTILINE)) & set(PACKAGES)
 
 
-def with_uses(page: str) -> str:
-    """The page with what each room may use; the ground, which all may use, is not said."""
+def with_allowed_imports(page: str) -> str:
+    """Return the page with each package's allowed imports; ``base``, which all may import, is omitted."""
 
-    there = {path.stem for path in (CHECKOUT / "plugins" / "module_utils").iterdir()}
+    existing = {path.stem for path in (CHECKOUT / "plugins" / "module_utils").iterdir()}
 
     def row(match: re.Match[str]) -> str:
-        name, holds = match.groups()
-        if name not in ROOMS:
+        name, contents = match.groups()
+        if name not in PACKAGES:
             return match.group()
-        uses = [room for room in ROOMS if room in ROOMS[name] - {"ground"} and room in there]
-        return f"| `{name}/` | {holds} | {', '.join(uses)} |"
+        uses = [package for package in PACKAGES if package in PACKAGES[name] - {"base"} and package in existing]
+        return f"| `{name}/` | {contents} | {', '.join(uses)} |"
 
     return re.sub(r"^\| `(\w+)/` \| (.*) \| ?.*\|$", row, page, flags=re.MULTILINE)
 
 
-def test_deciders_say_that_they_are_pure() -> None:
-    silent = [
+def test_planners_are_marked_pure() -> None:
+    unmarked = [
         source.name
         for source in sources(CHECKOUT, "plugins/module_utils")
-        if source.path.stem in DECIDERS and not says_pure(source)
+        if source.path.stem in PLANNERS and not is_marked_pure(source)
     ]
-    assert silent == []
+    assert unmarked == []
 
 
-def test_no_exception_is_left_over() -> None:
-    """An exception that nothing needs any more would allow the next mistake."""
+def test_no_exemption_is_unused() -> None:
+    """An unused exemption would allow the next violation."""
     used: set[tuple[str, str]] = set()
     for source in sources(CHECKOUT, "plugins", "roles"):
         for function, node in source.functions():
@@ -501,28 +502,28 @@ def test_no_exception_is_left_over() -> None:
             if isinstance(node, ast.ExceptHandler) and _all_errors(node.type):
                 used.add((source.name, function))
         used |= {(source.name, target) for target in source.imports()}
-        used |= {(source.inside, target.removeprefix("@")) for target in source.imports()}
-    exceptions = {*MAY_SLEEP, *MAY_CATCH_ALL, *MODULE_EXTRAS, *PURE_BUT_FOR}
-    left_over = exceptions - used
+        used |= {(source.utils_path, target.removeprefix("@")) for target in source.imports()}
+    exemptions = {*MAY_SLEEP, *MAY_CATCH_ALL, *MODULE_EXTRAS, *PURE_IMPORTS}
+    unused = exemptions - used
     assert {
-        (name, what) for name, what in left_over if (CHECKOUT / name).exists() or (name, what) in PURE_BUT_FOR
+        (name, what) for name, what in unused if (CHECKOUT / name).exists() or (name, what) in PURE_IMPORTS
     } == set()
 
 
-def test_what_a_pure_file_takes_from_one_that_is_not_is_what_was_looked_at() -> None:
-    for (pure, other), names in PURE_BUT_FOR.items():
+def test_pure_files_import_exactly_the_listed_names_from_impure_modules() -> None:
+    for (pure, other), names in PURE_IMPORTS.items():
         source = Source(CHECKOUT, CHECKOUT / "plugins" / "module_utils" / pure)
         modules = {other.removesuffix(".py").replace("/", "."), Path(other).stem}
-        taken = {
+        imported = {
             alias.name
             for node in ast.walk(source.tree)
             if isinstance(node, ast.ImportFrom) and node.module in modules
             for alias in node.names
         }
-        assert taken == set(names.split(", ")), f"{pure} takes {taken} from {other}"
+        assert imported == set(names.split(", ")), f"{pure} imports {imported} from {other}"
 
 
-# --- the checker can fail --------------------------------------------------------------------------------------------
+# --- each rule can fail -----------------------------------------------------------------------------------------------
 GOOD = {
     "plugins/module_utils/__init__.py": "",
     "plugins/module_utils/errors.py": '"""Pure."""\nclass HaError(Exception): ...',
@@ -554,7 +555,7 @@ def tree(place: Path, **changes: str) -> Path:
     return place
 
 
-def test_a_good_tree_has_no_findings(tmp_path: Path) -> None:
+def test_valid_tree_has_no_findings(tmp_path: Path) -> None:
     assert findings(tree(tmp_path)) == []
 
 
@@ -564,20 +565,20 @@ STATE = "plugins/module_utils/server/state.py"
 PLAN = "plugins/module_utils/failover/plan.py"
 MODULE = "plugins/modules/mysql_x.py"
 BAD = [
-    # arrows
+    # dependencies between packages
     (STATE, "from ..topology.diagnose import x", "server may not use topology"),
     (STATE, "from ..topology import diagnose", "server may not use topology"),
     (STATE, "def f():\n    from ..failover import plan", "server may not use failover"),
     (STATE, "if TYPE_CHECKING:\n    from ..failover.plan import x", "server may not use failover"),
-    ("plugins/module_utils/gtid.py", "from .server import state", "ground may not use server"),
-    ("plugins/module_utils/errors.py", "from . import ansible", "ground may not use ansible"),
+    ("plugins/module_utils/gtid.py", "from .server import state", "base may not use server"),
+    ("plugins/module_utils/errors.py", "from . import ansible", "base may not use ansible"),
     (SERVER, "from ..ansible import run", "server may not use ansible"),
     ("plugins/module_utils/keeper/loop.py", "from ..failover.plan import x", "keeper may not use failover"),
-    ("plugins/module_utils/attic/x.py", "", "the room 'attic' is not in ROOMS"),
+    ("plugins/module_utils/attic/x.py", "", "the package 'attic' is not in PACKAGES"),
     (SERVER, f"from {COLLECTION}plugins.module_utils.server.state import x", "import each other relatively"),
-    (SERVER, "from .nowhere import x", "which is not there"),
-    (SERVER, "from ....lab import x", "which is not there"),
-    # strangers
+    (SERVER, "from .nowhere import x", "which does not exist"),
+    (SERVER, "from ....lab import x", "which does not exist"),
+    # forbidden imports
     (SERVER, "from ansible.module_utils.basic import AnsibleModule", "imports ansible"),
     (SERVER, "import ansible.constants", "imports ansible"),
     (MODULE, "from ansible.module_utils.basic import AnsibleModule", "imports ansible"),
@@ -586,8 +587,8 @@ BAD = [
     (SERVER, "from lab.hosts import x", "ships without it"),
     (SERVER, "import tests.unit.samples", "ships without it"),
     (SERVER, f"from {COLLECTION}tests.unit import samples", "ships without it"),
-    (SERVER, "import importlib\nimportlib.import_module('lab')", "has to be seen"),
-    (SERVER, "__import__('lab')", "has to be seen"),
+    (SERVER, "import importlib\nimportlib.import_module('lab')", "must be static"),
+    (SERVER, "__import__('lab')", "must be static"),
     # modules
     (MODULE, "import time", "imports time"),
     (MODULE, "import pymysql", "only server/session.py"),
@@ -617,7 +618,7 @@ BAD = [
     (SERVER, "from time import sleep", "sleeps in the file"),
     (SERVER, "def f(wait=time.sleep): ...", "sleeps in f"),
     ("roles/drill/files/writer.py", "import time\ntime.sleep(1)", "sleeps in the file"),
-    # around the lab
+    # lab, harness, drills, benchmarks
     ("lab/hosts.py", "from harness.cluster import Cluster", "lab may not use"),
     ("harness/cluster.py", "def f():\n    import drills.judge", "harness may not use"),
     ("drills/run.py", "from benchmarks import figures", "drills may not use"),
@@ -628,13 +629,13 @@ BAD = [
 
 
 @pytest.mark.parametrize(("name", "text", "finding"), BAD, ids=[f"{Path(b[0]).name}: {b[1][:40]}" for b in BAD])
-def test_a_bad_tree_is_found_out(tmp_path: Path, name: str, text: str, finding: str) -> None:
+def test_violation_is_reported(tmp_path: Path, name: str, text: str, finding: str) -> None:
     found = findings(tree(tmp_path, **{name: PURE + text if name == PLAN else text}))
-    assert any(finding in sentence and name in sentence for sentence in found), found
+    assert any(finding in message and name in message for message in found), found
 
 
-def test_what_is_allowed_somewhere_is_not_allowed_elsewhere(tmp_path: Path) -> None:
-    """The exceptions hold for one function of one file."""
+def test_exemption_does_not_cover_other_functions(tmp_path: Path) -> None:
+    """An exemption applies to one function of one file."""
     bad = "import time\ndef other():\n    time.sleep(1)\ndef wait():\n    time.sleep(1)"
     found = findings(tree(tmp_path, **{"plugins/module_utils/failover/effects.py": bad}))
     assert found == ["plugins/module_utils/failover/effects.py:3 sleeps in other"]
@@ -642,4 +643,4 @@ def test_what_is_allowed_somewhere_is_not_allowed_elsewhere(tmp_path: Path) -> N
 
 if __name__ == "__main__":
     _PAGE = CHECKOUT / "docs" / "architecture.md"
-    _PAGE.write_text(with_uses(_PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+    _PAGE.write_text(with_allowed_imports(_PAGE.read_text(encoding="utf-8")), encoding="utf-8")

@@ -40,7 +40,7 @@ def test_every_value_has_a_line_in_ascending_order(data: dict[str, Any], indent:
         assert set(lines) == {1}
 
 
-def test_the_same_key_in_two_places_has_two_lines() -> None:
+def test_same_key_in_two_objects_has_separate_line_numbers() -> None:
     document = Document('{"a": {\n"name": 1},\n"b": [\n{"name": 2}]}', "/x", "")
     assert (document.line(("a", "name")), document.line(("b", 0, "name"))) == (2, 4)
     assert document.line(("b", 0, "missing")) == 4

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The documentation against the tree: a name that is in one of them alone is a failure that says which.
+"""The documentation matches the source: a name that is in only one of them fails a test, which reports the name.
 
-Collected from the source by reading it (``ast``), not by running it: a code that only a rare path gives is found too.
+Names are collected by parsing the source (``ast``), not by running it, so codes on rare paths are found too.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
 DOCS = ROOT / "docs"
-# Pages whose agreement this file vouches for; other pages of docs/ are only checked for their links.
+# The pages whose links, make targets, playbook names and drill names are checked.
 PAGES = ("README.md", *(f"docs/{name}.md" for name in sorted(p.stem for p in DOCS.glob("*.md"))))
 
 Function = Union[ast.FunctionDef, ast.AsyncFunctionDef]
@@ -39,7 +39,7 @@ def sources() -> list[Path]:
 
 
 def first_column(page: str, heading: str = "") -> list[str]:
-    """The words in backquotes that begin the rows of a page's tables, below a heading (any level) if one is named."""
+    """Return the backquoted names in the first column of a page's tables; only below ``heading``, if it is given."""
     lines = text_of(page).splitlines()
     if heading:
         start = next((n for n, line in enumerate(lines) if line.startswith("#") and line.lstrip("# ") == heading), None)
@@ -62,13 +62,13 @@ def first_column(page: str, heading: str = "") -> list[str]:
 
 
 def compare(what: str, source: Iterable[str], documented: Iterable[str], page: str) -> None:
-    """Fail with the names that are on one side only."""
-    there, here = set(source), set(documented)
+    """Fail with the names that are only in the source or only in the documentation."""
+    in_source, in_docs = set(source), set(documented)
     problems = []
-    if there - here:
-        problems.append(f"{what}: not in {page}: {', '.join(sorted(there - here))}")
-    if here - there:
-        problems.append(f"{what}: in {page}, and nowhere in the source: {', '.join(sorted(here - there))}")
+    if in_source - in_docs:
+        problems.append(f"{what}: not in {page}: {', '.join(sorted(in_source - in_docs))}")
+    if in_docs - in_source:
+        problems.append(f"{what}: in {page}, but not in the source: {', '.join(sorted(in_docs - in_source))}")
     assert not problems, "\n".join(problems)
 
 
@@ -85,7 +85,7 @@ def _fields(node: ast.ClassDef) -> list[str]:
 
 
 def takes_code(tree: ast.AST) -> dict[str, int]:
-    """The callables that have a parameter or a field named ``code``, and at which position."""
+    """Return the callables that have a parameter or field named ``code``, with its position."""
     found: dict[str, int] = {}
     for node in ast.walk(tree):
         if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and "code" in _parameters(node):
@@ -100,7 +100,7 @@ def takes_code(tree: ast.AST) -> dict[str, int]:
 
 
 @functools.cache
-def _everywhere() -> dict[str, int]:
+def _all_code_takers() -> dict[str, int]:
     found: dict[str, int] = {}
     for path in sources():
         found.update(takes_code(tree_of(path)))
@@ -124,7 +124,7 @@ def _is_code(text: str) -> bool:
 
 
 def _values(expression: ast.expr, tree: ast.Module) -> Iterator[str]:
-    """The codes that an expression may be; a family ends with ``*``. What is passed on from elsewhere gives none."""
+    """Yield the codes that an expression can evaluate to; a family ends with ``*``. A passed-in value yields none."""
     if isinstance(expression, ast.Constant) and isinstance(expression.value, str):
         yield expression.value
     elif isinstance(expression, ast.IfExp):
@@ -135,11 +135,11 @@ def _values(expression: ast.expr, tree: ast.Module) -> Iterator[str]:
         if isinstance(first, ast.Constant) and len(str(first.value)) > 2:
             yield f"{first.value}*"
     elif isinstance(expression, ast.Name):
-        yield from _looped(expression.id, tree)
+        yield from _loop_values(expression.id, tree)
 
 
-def _looped(name: str, tree: ast.Module) -> Iterator[str]:
-    """``for name, ... in (("this", ...), ("that", ...))``."""
+def _loop_values(name: str, tree: ast.Module) -> Iterator[str]:
+    """Yield the strings that ``name`` takes in ``for name, ... in (("this", ...), ("that", ...))``."""
     for node in ast.walk(tree):
         if not isinstance(node, ast.For) or not isinstance(node.iter, (ast.Tuple, ast.List)):
             continue
@@ -154,9 +154,9 @@ def _looped(name: str, tree: ast.Module) -> Iterator[str]:
 
 
 def codes_in(path: Path) -> set[str]:
-    """Every code that a file can give to an error, a refusal, a missing claim or a status."""
+    """Return every code that a file can use for an error, a refusal, a missing claim or a status."""
     tree = tree_of(path)
-    callables = {**_everywhere(), **takes_code(tree)}
+    callables = {**_all_code_takers(), **takes_code(tree)}
     found: set[str] = set()
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and _called(node) in callables:
@@ -166,8 +166,8 @@ def codes_in(path: Path) -> set[str]:
     return found
 
 
-def reasons_of_testimony() -> set[str]:
-    """The codes against a testimony: what is appended to ``reasons``, or given to ``Testimony`` at once."""
+def semi_sync_report_reasons() -> set[str]:
+    """Return the codes that reject a reported semi-sync state: appended to a list or passed to ``SemiSyncReport``."""
     found = set()
     for node in ast.walk(tree_of(PLUGINS / "module_utils/topology/semi_sync_report.py")):
         if isinstance(node, ast.Call) and _called(node) in ("append", "SemiSyncReport"):
@@ -178,7 +178,7 @@ def reasons_of_testimony() -> set[str]:
 
 
 def _constants(path: str) -> dict[str, str]:
-    """The names of a module that are bound to a text."""
+    """Return a module's string constants by name."""
     return {
         target.id: node.value.value
         for node in tree_of(PLUGINS / "module_utils" / path).body
@@ -195,51 +195,51 @@ def verdicts() -> dict[str, str]:
 
 
 def families() -> dict[str, set[str]]:
-    """Codes that are put together, and what they can become."""
-    words = verdicts()
-    stopping = {words[name] for name in ("NO_ANSWER", "FRESH", "NO_PRIMARY", "SEVERAL_WRITABLE")}
-    whole = list(words)
-    last = {words[name] for name in whole[whole.index("LOSSLESS") :]}
+    """Return each family of codes that are built at run time, with its possible values."""
+    by_name = verdicts()
+    stopping = {by_name[name] for name in ("NO_ANSWER", "FRESH", "NO_PRIMARY", "SEVERAL_WRITABLE")}
+    ordered = list(by_name)
+    last = {by_name[name] for name in ordered[ordered.index("LOSSLESS") :]}
     states = _constants("server/state.py")
     names = ("REFUSED", "TIMED_OUT", "UNREACHABLE", "LOGIN_FAILED", "TLS_FAILED", "NOT_SUPPORTED", "FAILED")
     kinds = {states[name] for name in names}
     return {
-        "topology_*": {f"topology_{word}" for word in stopping},
-        "not_lossless_*": {f"not_lossless_{word}" for word in last - stopping - {"lossless", "lossless_at_risk"}},
+        "topology_*": {f"topology_{verdict}" for verdict in stopping},
+        "not_lossless_*": {f"not_lossless_{verdict}" for verdict in last - stopping - {"lossless", "lossless_at_risk"}},
         "duplicate_*": {"duplicate_server_uuid", "duplicate_server_id"},
         "connect_*": {f"connect_{kind}" for kind in kinds},
     }
 
 
 def source_codes() -> dict[str, set[str]]:
-    """Every code, and the files that give it."""
+    """Return every code with the files that use it."""
     found: dict[str, set[str]] = {}
     known = families()
     for path in sources():
         for code in codes_in(path):
-            assert not code.endswith("*") or code in known, f"{path}: say in families() what {code} can become"
+            assert not code.endswith("*") or code in known, f"{path}: list the possible values of {code} in families()"
             for single in known.get(code, {code}):
                 found.setdefault(single, set()).add(str(path.relative_to(ROOT)))
     for kind in known["connect_*"]:
         found.setdefault(kind, set()).add("plugins/module_utils/server/session.py")
-    for reason in reasons_of_testimony():
+    for reason in semi_sync_report_reasons():
         found.setdefault(reason, set()).add("plugins/module_utils/topology/semi_sync_report.py")
-    # ConnectFailed is given a kind; its code is made of it.
+    # ConnectFailed takes a kind, which is not a code itself: its code is connect_<kind>.
     for kind in (k.removeprefix("connect_") for k in known["connect_*"]):
         if found.get(kind) == {"plugins/module_utils/server/session.py"}:
             del found[kind]
     return found
 
 
-def test_the_collector_sees_every_way_to_give_a_code() -> None:
-    """A collector that finds nothing agrees with everything."""
+def test_collector_finds_every_kind_of_code() -> None:
+    """A collector that found nothing would match any documentation."""
     codes = source_codes()
     for known in (
         "gtid_set_invalid",  # HaError
         "too_few_acknowledgers",  # _reason
         "clone_plugin_missing",  # Reason
         "too_few_frozen",  # lacking, whose code is not its first argument
-        "semi_sync_had_degraded",  # a testimony
+        "semi_sync_had_degraded",  # SemiSyncReport
         "topology_no_primary",  # a family
         "connect_tls_failed",  # ConnectFailed
         "connection_lost",  # StatementFailed
@@ -255,11 +255,11 @@ def test_every_code_has_a_row_and_every_row_a_code() -> None:
     missing = {code: files for code, files in codes.items() if code not in documented}
     gone = sorted(set(documented) - set(codes))
     lines = [f"docs/refusals.md lacks a row for {code} ({', '.join(sorted(f))})" for code, f in sorted(missing.items())]
-    lines += [f"docs/refusals.md has a row for {code}, which nothing gives any more" for code in gone]
+    lines += [f"docs/refusals.md has a row for {code}, which the source no longer uses" for code in gone]
     assert not lines, "\n".join(lines)
 
 
-def test_every_row_says_what_to_do() -> None:
+def test_every_code_has_a_meaning_and_a_remedy() -> None:
     for line in text_of("docs/refusals.md").splitlines():
         if line.startswith("| `"):
             cells = [cell.strip() for cell in line.strip("|").split("|")]
@@ -292,11 +292,11 @@ def test_every_asserted_setting_has_a_row() -> None:
 
 
 @pytest.mark.parametrize("page", ["docs/safety.md", "docs/runbook.md", "docs/refusals.md"])
-def test_the_time_after_which_a_dead_runs_lock_falls_is_the_same_everywhere(page: str) -> None:
+def test_documented_lock_expiry_matches_the_source(page: str) -> None:
     source = (PLUGINS / "module_utils/server/locks.py").read_text(encoding="utf-8")
     (seconds,) = re.findall(r"^LOCK_SECONDS = (\d+)$", source, re.MULTILINE)
-    said = re.findall(r"dead\s+run's\s+lock\s+expires\s+after\s+(\d+)\s+s", text_of(page))
-    assert said == [seconds]
+    documented = re.findall(r"dead\s+run's\s+lock\s+expires\s+after\s+(\d+)\s+s", text_of(page))
+    assert documented == [seconds]
 
 
 # --- variables -------------------------------------------------------------------------------------------------------
@@ -313,8 +313,8 @@ def _yaml_and_templates() -> Iterator[Path]:
                 yield path
 
 
-def _made_here() -> set[str]:
-    """Names that a playbook registers or sets as facts, and that nobody gives from outside."""
+def _internal_variables() -> set[str]:
+    """Return the variables that playbooks register or set as facts, which users do not set."""
     found = set()
     for path in _yaml_and_templates():
         text = path.read_text(encoding="utf-8")
@@ -336,7 +336,7 @@ def used_variables() -> dict[str, set[str]]:
 def test_every_variable_is_documented() -> None:
     used = used_variables()
     documented = set(first_column("docs/variables.md"))
-    missing = {name: files for name, files in used.items() if name not in documented | _made_here()}
+    missing = {name: files for name, files in used.items() if name not in documented | _internal_variables()}
     lines = [f"docs/variables.md lacks {name} ({', '.join(sorted(files))})" for name, files in sorted(missing.items())]
     lab = _VARIABLE.findall(text_of("lab/inventory.py") + text_of("lab/group_vars/all.yml"))
     gone = sorted(name for name in documented if name.startswith("mysql_ha_") and name not in {*used, *lab})
@@ -344,7 +344,7 @@ def test_every_variable_is_documented() -> None:
     assert not lines, "\n".join(lines)
 
 
-def test_every_password_is_called_a_secret() -> None:
+def test_every_password_is_documented_as_secret() -> None:
     for line in text_of("docs/variables.md").splitlines():
         if re.match(r"\| `mysql_ha_\w*(password|_tls_key)`", line):
             assert "secret" in line, f"docs/variables.md: {line}"
@@ -361,7 +361,7 @@ def test_every_password_is_called_a_secret() -> None:
         ("Playbooks", [p.stem for p in (ROOT / "playbooks").glob("*.yml")]),
     ],
 )
-def test_the_tables_of_the_readme_are_the_tree(heading: str, found: list[str]) -> None:
+def test_readme_lists_every_module_role_and_playbook(heading: str, found: list[str]) -> None:
     compare(heading.lower(), found, first_column("README.md", heading), "README.md")
 
 
@@ -369,7 +369,7 @@ def test_the_tables_of_the_readme_are_the_tree(heading: str, found: list[str]) -
 
 
 def _anchors(path: Path) -> set[str]:
-    """The anchors that GitHub makes of a page's headings, and those that are written."""
+    """Return a page's anchors: those that GitHub generates from headings, and explicit ones."""
     text = re.sub(r"^```.*?^```", "", path.read_text(encoding="utf-8"), flags=re.MULTILINE | re.DOTALL)
     found = set(re.findall(r'<a (?:id|name)="([^"]+)"', text))
     for heading in re.findall(r"^#+ +(.+?) *$", text, re.MULTILINE):
@@ -380,13 +380,13 @@ def _anchors(path: Path) -> set[str]:
 
 @pytest.mark.parametrize("page", PAGES)
 def test_every_relative_link_resolves(page: str) -> None:
-    here = ROOT / page
+    page_path = ROOT / page
     for target in re.findall(r"\]\(([^)\s]+)\)", text_of(page)):
         if re.match(r"[a-z]+:", target):
             continue
         name, _hash, anchor = target.partition("#")
-        path = Path(os.path.normpath(here.parent / name)) if name else here
-        assert path.exists(), f"{page}: {target} leads nowhere"
+        path = Path(os.path.normpath(page_path.parent / name)) if name else page_path
+        assert path.exists(), f"{page}: {target} does not exist"
         if anchor:
             assert anchor in _anchors(path), f"{page}: {target}: there is no such heading"
 
@@ -400,23 +400,23 @@ def test_every_make_target_exists(page: str) -> None:
 
 @pytest.mark.parametrize("page", PAGES)
 def test_every_playbook_that_is_named_exists(page: str) -> None:
-    books = {p.stem for p in (ROOT / "playbooks").glob("*.yml")}
+    playbooks = {p.stem for p in (ROOT / "playbooks").glob("*.yml")}
     for name in re.findall(r"ansible-playbook [^`\n]*?lossless\.mysql_ha\.([a-z_]+)", text_of(page)):
-        assert name in books, f"{page}: there is no playbook {name}"
+        assert name in playbooks, f"{page}: there is no playbook {name}"
 
 
 def scenarios() -> set[str]:
     found = set(re.findall(r"^ {2}([a-z_]+):$", text_of("playbooks/vars/drill_scenarios.yml"), re.MULTILINE))
-    assert found, "playbooks/vars/drill_scenarios.yml is read no longer"
+    assert found, "found no scenarios in playbooks/vars/drill_scenarios.yml"
     return found
 
 
-def own_drills() -> set[str]:
-    """Those of the lab alone, which need no playbook."""
+def lab_drills() -> set[str]:
+    """Return the lab-only drills, which need no playbook."""
     found = re.search(r"^OWN_DRILLS := (.+)$", text_of("Makefile"), re.MULTILINE)
     matrix = re.findall(r"^ {8}\"([a-z_]+)\",\n {8}\d+,$", text_of("drills/scenarios.py"), re.MULTILINE)
     assert found, "the Makefile does not name its drills"
-    assert matrix, "drills/scenarios.py is read no longer"
+    assert matrix, "found no scenarios in drills/scenarios.py"
     return {*found[1].split(), *matrix}
 
 
@@ -427,4 +427,4 @@ def test_every_drill_has_a_row_in_the_runbook() -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_no_page_names_a_drill_that_does_not_exist(page: str) -> None:
     for name in re.findall(r"(?:SCENARIO|drill_scenario)=([a-z_]+)", text_of(page)):
-        assert name in scenarios() | own_drills(), f"{page}: there is no drill {name}"
+        assert name in scenarios() | lab_drills(), f"{page}: there is no drill {name}"

@@ -531,7 +531,7 @@ def test_compare_detects_incomplete_rollback(both: ReplicaPair) -> None:
     both.caught_up()
     found = both.compare(directory)
     assert (found.verdict, found.changes, found.statements) == ("equal", 4, 1), found
-    for spoil, mend, what in (
+    for spoil, undo, what in (
         ("INSERT INTO ledger VALUES (2, 200, NULL)", "DELETE FROM ledger WHERE id = 2", "only_on_returning"),
         ("DELETE FROM ledger WHERE id = 3", "INSERT INTO ledger VALUES (3, 300, NULL)", "only_on_primary"),
         ("UPDATE ledger SET cents = 100 WHERE id = 1", "UPDATE ledger SET cents = 95 WHERE id = 1", "row"),
@@ -544,7 +544,7 @@ def test_compare_detects_incomplete_rollback(both: ReplicaPair) -> None:
         found = both.compare(directory)
         assert found.verdict == "different", spoil
         assert {each.what for each in row_differences(found)} <= set(what.split()), found
-        replica.run(mend)
+        replica.run(undo)
     assert both.compare(directory).verdict == "equal"
 
 

@@ -65,7 +65,7 @@ def test_crash_while_commits_are_blocked(lossless: Any, out_of_band: bool) -> No
         assert "semi_sync_unobserved" in str(done)
 
 
-def test_a_crash_in_the_middle_of_a_large_transaction(lossless: Any) -> None:
+def test_failover_is_not_delayed_by_a_partially_received_transaction(lossless: Any) -> None:
     """The elected server's applier waits for the rest and ignores STOP REPLICA. The failover must not take a minute."""
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers

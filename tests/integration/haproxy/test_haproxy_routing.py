@@ -84,7 +84,9 @@ def test_a_mark_down_closes_the_connections_to_the_old_primary(haproxy: Instance
     assert client.socket.recv(1) == b""
 
 
-def test_a_connection_made_before_the_check_is_closed_with_its_host(haproxy: Instance, members: list[Member]) -> None:
+def test_connection_made_before_the_health_check_is_closed_when_its_host_goes_down(
+    haproxy: Instance, members: list[Member]
+) -> None:
     members[0].write.close()
     members[1].write.open()
     client = Client(haproxy.writer)

@@ -13,7 +13,7 @@ from module_runner import Call, play
 from .scratch import V6, Host, Site, eventually
 
 MODULE = "mysql_vip"
-NOBODY = "02:00:00:00:00:99"
+UNUSED_MAC = "02:00:00:00:00:99"
 
 MODES = [(True, False), (False, False), (False, True)]
 """Check mode or not, force or not: force never overrides an answer."""
@@ -57,14 +57,14 @@ def test_vip_is_added_announced_probed_from_another_host_and_removed(built: Site
     holder, user = built.databases[0], built.app
     before = lasting(holder)
     for address in free:
-        user.run("ip", "neigh", "replace", address, "lladdr", NOBODY, "dev", "eth0", "nud", "stale")
+        user.run("ip", "neigh", "replace", address, "lladdr", UNUSED_MAC, "dev", "eth0", "nud", "stale")
     planned, _printed = play(
         *(call(holder, address, check=True) for address in free),
         *(call(holder, address, "absent") for address in free),
     )
     assert [(r["changed"], r["held"]) for r in planned] == [(True, True)] * 2 + [(False, False)] * 2
     assert lasting(holder) == before
-    assert [neighbour_mac(user, address) for address in free] == [NOBODY] * 2, "check mode announced it"
+    assert [neighbour_mac(user, address) for address in free] == [UNUSED_MAC] * 2, "check mode announced it"
 
     results, _printed = play(*(call(holder, address) for address in free * 2))
     for address, plan, done, again in zip(free, planned, results[:2], results[2:], strict=False):
@@ -111,13 +111,13 @@ def test_vip_with_a_lifetime_is_removed_by_the_kernel(built: Site, free: list[st
 
 
 def test_vip_in_use_by_another_host_is_not_added(built: Site, free: list[str]) -> None:
-    host, stranger, second, witness = built.databases[0], built.app, built.databases[2], built.databases[1]
+    host, other_host, second, witness = built.databases[0], built.app, built.databases[2], built.databases[1]
     before = lasting(host)
     for address in free:
-        for owner in (stranger, second) if ":" not in address else (stranger,):
+        for owner in (other_host, second) if ":" not in address else (other_host,):
             bits, quick = (128, ["nodad"]) if ":" in address else (32, [])
             owner.run("ip", "addr", "add", f"{address}/{bits}", "dev", "eth0", *quick)
-    owners = {free[0]: {stranger.mac(), second.mac()}, free[1]: {stranger.mac()}}
+    owners = {free[0]: {other_host.mac(), second.mac()}, free[1]: {other_host.mac()}}
     results, _printed = play(
         *(call(host, address, check=check, force=force) for address in free for check, force in MODES),
         *(call(witness, address, "probed") for address in free),

@@ -118,7 +118,7 @@ def test_bird_announces_the_routed_vip_of_the_lease_holder_only(site):
             host.run("sh", "-c", "kill -KILL $(cat /run/bird.pid)", check=False)
 
 
-def test_the_dns_hook_follows_the_primary_retries_and_is_not_overtaken_by_an_older_term(site):
+def test_dns_hook_retries_updates_the_record_and_rejects_an_older_term(site):
     db1, db2, _db3 = site.databases
     server = site.app
     install(server, "knot")
@@ -168,7 +168,7 @@ def preflight_warnings(host):
 
 
 @pytest.mark.parametrize("firewall", ["firewalld", "ufw"])
-def test_the_write_port_obeys_a_real_firewall_and_survives_its_reload(site, firewall):
+def test_write_port_is_filtered_by_firewalld_or_ufw_and_survives_a_reload(site, firewall):
     db1, db2, db3 = site.databases
     install(db1, firewall)
     peers = [host.address for host in (db2, db3)]

@@ -71,7 +71,7 @@ def app_sessions(host):
     return int(host.sql("SELECT COUNT(*) FROM performance_schema.processlist WHERE USER = 'app'"))
 
 
-def test_only_the_lease_holder_accepts_on_ipv4_ipv6_and_from_its_own_host(site):
+def test_write_port_is_open_only_on_the_lease_holder_for_ipv4_ipv6_and_local_clients(site):
     db1, db2, _db3 = site.databases
     for address in (db1.address, db1.address6, *site.vips):
         with connect(address) as connection:
@@ -82,7 +82,7 @@ def test_only_the_lease_holder_accepts_on_ipv4_ipv6_and_from_its_own_host(site):
         assert db1.run(*local) == f"app@{address}"
 
 
-def test_a_switchover_resets_idle_connections_and_leaves_direct_ones(site):
+def test_switchover_resets_idle_write_port_connections_and_keeps_direct_ones(site):
     db1, db2, _db3 = site.databases
     idle, direct = [connect(db1.address), connect(db1.address6)], connect(db1.address, 3306)
     db1.sql("SET GLOBAL super_read_only=1")
@@ -99,7 +99,7 @@ def test_a_switchover_resets_idle_connections_and_leaves_direct_ones(site):
 
 
 @pytest.mark.parametrize("signal", ["STOP", pytest.param("KILL", marks=pytest.mark.long)])
-def test_the_kernel_closes_it_for_a_frozen_or_killed_keeper_and_no_late_reply_arrives(site, signal):
+def test_kernel_closes_the_write_port_of_a_frozen_or_killed_keeper_and_blocks_late_replies(site, signal):
     db1 = site.databases[0]
     waiting = [connect(db1.address), connect(db1.address6)]
     idle = [connect(db1.address), connect(db1.address6)]
@@ -121,7 +121,7 @@ def test_the_kernel_closes_it_for_a_frozen_or_killed_keeper_and_no_late_reply_ar
     assert "lossless_mysql_ha" not in db1.run("nft", "list", "tables")
 
 
-def test_a_flushed_ruleset_ends_connections_even_while_another_table_keeps_nat_active(site):
+def test_ruleset_flush_ends_connections_even_if_another_table_keeps_nat_active(site):
     db1 = site.databases[0]
     db1.run("nft", "-f", "-", stdin=OTHER_NAT)
     idle, waiting = connect(db1.address), connect(db1.address)
@@ -137,13 +137,13 @@ def test_a_flushed_ruleset_ends_connections_even_while_another_table_keeps_nat_a
 
 
 @pytest.mark.parametrize("command", ["flush ruleset", "flush table inet lossless_mysql_ha"])
-def test_a_running_keeper_restores_flushed_rules(site, command):
+def test_keeper_restores_flushed_nftables_rules(site, command):
     db1 = site.databases[0]
     db1.run("nft", command)
     eventually("the write port is open again", lambda: accepts(db1.address), 3)
 
 
-def test_the_owners_firewall_treats_it_as_a_port_of_its_own(site):
+def test_host_firewall_filters_the_write_port_and_the_mysql_port_separately(site):
     db1, gateway = site.databases[0], site.v4[1]
     for closed, other in ((3306, WRITE_PORT), (WRITE_PORT, 3306)):
         db1.run("nft", "-f", "-", stdin=FIREWALL.format(client=gateway, port=closed))
@@ -170,7 +170,7 @@ def test_one_source_port_can_be_used_for_both_ports_at_once(site):
 
 
 @pytest.mark.long
-def test_a_port_that_another_program_holds_is_reported_and_taken_when_it_is_free(site):
+def test_write_port_in_use_is_reported_and_opened_once_it_is_free(site):
     db1 = site.databases[0]
     db1.stop_keeper()
     db1.start("squatter", "python3", "-m", "http.server", str(WRITE_PORT))
@@ -186,7 +186,7 @@ def test_a_port_that_another_program_holds_is_reported_and_taken_when_it_is_free
 
 
 @pytest.mark.long
-def test_rules_that_break_the_port_unseen_are_found_by_the_self_check(site):
+def test_self_check_detects_firewall_rules_that_block_the_write_port(site):
     db1 = site.databases[0]
     db1.stop_keeper()
     db1.run("nft", "table inet owner { chain raw { type filter hook input priority 0; tcp dport 3307 reject; }; }")
@@ -194,7 +194,7 @@ def test_rules_that_break_the_port_unseen_are_found_by_the_self_check(site):
     eventually("it is reported", lambda: "does not reach mysqld" in str(db1.status()["problems"]), 15)
 
 
-def test_health_checks_follow_the_roles(site):
+def test_health_checks_report_primary_and_replica_roles(site):
     db1, db2, _db3 = site.databases
     answers(db2, "/replica?lag=5s", 200)
     for method in ("GET", "HEAD", "OPTIONS"):
@@ -204,7 +204,7 @@ def test_health_checks_follow_the_roles(site):
 
 
 @pytest.mark.long
-def test_a_replica_leaves_the_rotation_while_it_lags_is_stopped_delayed_or_unverified(site):
+def test_replica_health_check_fails_if_lagging_stopped_delayed_unverified_or_out_of_service(site):
     db1, db2, _db3 = site.databases
     with contextlib.closing(connect(db2.address, 3306)) as holder:
         query(holder, "LOCK TABLES shop.bought READ")

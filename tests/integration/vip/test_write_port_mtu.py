@@ -56,7 +56,7 @@ for address in ("10.1.1.2", "fd00:1::2"):
 @pytest.mark.parametrize(
     ("rules", "port", "received"), [("with", 3307, "10000"), ("with", 1306, "10000"), ("without", 3307, "hangs")]
 )
-def test_a_large_result_passes_a_link_with_a_smaller_mtu(rules, port, received):
+def test_large_result_crosses_a_link_with_a_smaller_mtu(rules, port, received):
     output = docker(
         *("run", "--rm", "--network", "none", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_ADMIN"),
         *("--sysctl", "net.ipv6.conf.default.disable_ipv6=0"),

@@ -77,13 +77,13 @@ def test_gap_breaks_pitr_window_until_it_ages_out() -> None:
     assert found.promise.mend.startswith("Take a full backup now")
     assert [(gap.start, gap.end) for gap in found.gaps] == [(stopped, None)]
     world.back_up()
-    mended = world.now
+    fixed_at = world.now
     days(world, 3)
     found = catalogue_of(world)
-    assert (found.promise.state, found.promise.since, found.promise.until) == (BROKEN, stopped, mended + 5 * DAY)
-    assert [(gap.start, gap.end) for gap in found.gaps] == [(stopped, mended)]
+    assert (found.promise.state, found.promise.since, found.promise.until) == (BROKEN, stopped, fixed_at + 5 * DAY)
+    assert [(gap.start, gap.end) for gap in found.gaps] == [(stopped, fixed_at)]
     days(world, 3)
-    assert (catalogue_of(world).promise.state, catalogue_of(world).promise.since) == (KEPT, mended + 5 * DAY)
+    assert (catalogue_of(world).promise.state, catalogue_of(world).promise.since) == (KEPT, fixed_at + 5 * DAY)
 
 
 def test_consecutive_gaps_count_as_one_broken_period() -> None:

@@ -194,12 +194,12 @@ def test_each_refusal_reason_alone(world: World, code: str) -> None:
 def test_all_refusal_reasons_are_reported_together() -> None:
     world = World().host(free=0).source("db3", tls=False, encrypted=1).ask(source="db3")
     assert world.refused() == ("disk_space_short", "donor_without_tls", "keyring_missing")
-    nobody = World()
-    for name in nobody.states:
-        nobody.source(name, tls=False)
-    found = nobody.decide()
+    without_tls = World()
+    for name in without_tls.states:
+        without_tls.source(name, tls=False)
+    found = without_tls.decide()
     assert isinstance(found, Refusal) and found.codes == ("donor_without_tls", "no_backup_source")
-    assert all(name in found.reasons[1].message for name in nobody.states)
+    assert all(name in found.reasons[1].message for name in without_tls.states)
 
 
 def test_refused_if_no_server_is_reachable() -> None:

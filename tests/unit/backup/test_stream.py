@@ -275,9 +275,9 @@ def test_different_binlog_with_same_file_names_is_detected(tmp_path: Path) -> No
 def test_binlog_reset_while_connected_is_detected(tmp_path: Path) -> None:
     """The connection stays up, and the next file does not begin where the last one ended."""
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
-    anew = [FILES[2], ("binlog.000005", FILES[0][1])]
+    after_reset = [FILES[2], ("binlog.000005", FILES[0][1])]
     with pytest.raises(HaError) as caught:
-        receive(repository, random.Random(1), None, anew)
+        receive(repository, random.Random(1), None, after_reset)
     assert caught.value.code == "stream_diverged"
     assert stored(repository) == {FILES[2][0]: FILES[2][1]}
 

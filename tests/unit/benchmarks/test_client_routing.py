@@ -17,7 +17,7 @@ def test_faults_are_compared_with_the_vip_and_a_switchover_is_not() -> None:
     assert [kind.figure({"vip": 0.5, "haproxy": 0.75}) for kind in KINDS] == [0.25, 0.25, 0.75]
 
 
-def test_a_slower_write_port_is_a_positive_loss_whatever_the_drift() -> None:
+def test_throughput_loss_of_the_write_port_is_independent_of_drift() -> None:
     assert loss([900, 1100], [870, 1070]) == (3.0, 0.0)
     assert loss([1000, 1000], [1000, 1040]) == pytest.approx((-2.0, 2.0))
 

@@ -76,7 +76,7 @@ def test_missing_response_resets_the_count_but_not_the_gap() -> None:
     assert watcher.seen.unanswered == 1
 
 
-def test_the_first_state_begins_no_gap() -> None:
+def test_no_gap_is_recorded_until_the_state_changes() -> None:
     still = StallTracker()
     still.note("a", 1.0, 0.0)
     still.note("a", 2.0, -0.1)

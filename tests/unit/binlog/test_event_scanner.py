@@ -165,6 +165,6 @@ def test_stop_reason(data: bytearray, why: str) -> None:
     assert one.stop is not None and why in one.stop.why
 
 
-def test_an_empty_file() -> None:
+def test_empty_file_has_no_events() -> None:
     for data in (b"", b"\xfe", b"\xfebin"):
         assert list(event_scanner.EventScanner(BinlogFile("x", io.BytesIO(data)))) == []

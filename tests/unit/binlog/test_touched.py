@@ -527,7 +527,7 @@ def test_anonymous_files_are_sequenced_by_name(run_scan: RunScan) -> None:
 
 
 @pytest.mark.parametrize("last", [True, False])
-def test_a_torn_file(run_scan: RunScan, last: bool) -> None:
+def test_torn_file_makes_the_scan_incomplete_unless_it_is_the_last(run_scan: RunScan, last: bool) -> None:
     first, second = Log(), Log(f"{UUID}:1")
     first.transaction(table_map(), write(1))
     first.transaction(table_map(), write(2))
@@ -542,7 +542,7 @@ def test_a_torn_file(run_scan: RunScan, last: bool) -> None:
         assert found.everything == ("missing_transactions",) and str(found.missing) == f"{UUID}:2"
 
 
-def test_a_damaged_file(run_scan: RunScan) -> None:
+def test_damaged_file_makes_the_scan_incomplete(run_scan: RunScan) -> None:
     log = Log()
     log.transaction(table_map(), write(1))
     broken = log.put(*table_map())
@@ -610,7 +610,7 @@ def test_paths_and_files(tmp_path: Path) -> None:
 # Last writer
 
 
-def test_the_last_writer_of_each_key() -> None:
+def test_last_writer_returns_the_latest_gtid_of_each_key() -> None:
     first, second = two_files(f"{UUID}:1")
     third = second.transaction(table_map(), write(1), table_map("u"), write(2))
     logs = [file_of(first), file_of(second)]

@@ -208,7 +208,7 @@ def test_most_advanced_server_is_the_donor_without_a_primary() -> None:
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
-SURPLUS = gtids(3, number=4)
+ERRANT = gtids(3, number=4)
 
 AGAINST: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
     # code: (which server, changes of its state, changes of its facts)
@@ -297,12 +297,12 @@ def test_disk_space_is_the_donors_data_plus_margin_minus_dropped_data() -> None:
 
 # --- expendable ------------------------------------------------------------------------------------------------------
 def test_data_is_overwritten_only_if_expendable() -> None:
-    world = World().state("db4", executed=SURPLUS).fact("db4", user_tables=3)
+    world = World().state("db4", executed=ERRANT).fact("db4", user_tables=3)
     verdict = world.decide()
     assert codes(verdict) == {"recipient_has_data"}
-    assert isinstance(verdict, Refusal) and str(SURPLUS) in verdict.reasons[0].evidence["only_here"]
+    assert isinstance(verdict, Refusal) and str(ERRANT) in verdict.reasons[0].evidence["only_here"]
     ready = world.decide(CloneRequest("db4", expendable=True))
-    assert isinstance(ready, Ready) and str(SURPLUS) in ready.wipes
+    assert isinstance(ready, Ready) and str(ERRANT) in ready.wipes
     assert "expendable" in ready.sentence("db4")
 
 
@@ -327,7 +327,7 @@ def test_failed_clone_is_retried_without_being_expendable() -> None:
     # If it has tables, they were loaded by other means since.
     assert not isinstance(world.fact("db4", user_tables=1).decide(), Ready)
     untouched = Progress("Failed", stages=(Stage("DROP DATA", "Not Started"),))
-    world = World().state("db4", executed=SURPLUS).fact("db4", clone=untouched, user_tables=0)
+    world = World().state("db4", executed=ERRANT).fact("db4", clone=untouched, user_tables=0)
     assert codes(world.decide()) == {"recipient_has_data"}
 
 
@@ -361,7 +361,7 @@ CHANGED = {
         .fact("db4", clone=done("10.0.0.2:3306"), user_tables=5)
     ),
     "it has errant transactions": lambda: (
-        World().state("db4", executed=gtids(100) | SURPLUS).fact("db4", clone=done("10.0.0.2:3306"), user_tables=5)
+        World().state("db4", executed=gtids(100) | ERRANT).fact("db4", clone=done("10.0.0.2:3306"), user_tables=5)
     ),
     "its applier stopped": lambda: (
         World()

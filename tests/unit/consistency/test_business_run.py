@@ -321,7 +321,7 @@ def test_an_error_stops_neither_the_other_replica_nor_the_other_assertions() -> 
     assert not both.replicas["r1"].inside
 
 
-def test_an_error_on_the_primary() -> None:
+def test_error_on_the_primary_skips_that_assertion_on_the_replicas() -> None:
     both = Cluster()
     both.primary.script(COUNT.sql_primary, failure(3024, "p: Query execution was interrupted (3024)"))
     both.script(NONE.sql_primary, [])
@@ -332,7 +332,7 @@ def test_an_error_on_the_primary() -> None:
     assert report.verdicts[0].errno == 3024 and "3024" in report.verdicts[1].reason
 
 
-def test_an_error_when_the_primary_is_read_again() -> None:
+def test_error_on_rereading_the_primary_makes_the_replica_unstable() -> None:
     both = Cluster()
     both.primary.script(COUNT.sql_primary, [5], failure(1317, "p: interrupted (1317)"))
     both.replicas["r1"].script(COUNT.sql_primary, [4])

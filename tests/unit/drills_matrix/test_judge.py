@@ -168,7 +168,7 @@ def test_only_a_resumed_primary_may_briefly_appear_writable() -> None:
     assert judge.overlap_allowed(MANAGER, False, True) == judge.OUT_OF_REACH_MS
 
 
-def test_a_large_transaction_is_whole_or_absent() -> None:
+def test_large_transaction_must_be_complete_or_absent() -> None:
     judged = judge.large_whole_or_absent
     assert judged({}, {}).holds
     assert judged({"a": ("acknowledged", 64), "b": ("unknown", 64)}, {"a": 64}).holds

@@ -68,7 +68,7 @@ def test_all_runs_together_kill_at_every_point_once(runs: int) -> None:
     assert sorted(killed) == sorted(EMERGENCY_POINTS)
 
 
-def test_the_one_point_of_a_scenario_is_in_every_run() -> None:
+def test_scenario_with_one_fault_point_uses_it_in_every_run() -> None:
     drawn = plan.draw(BY_NAME["elected_dies"], 3, number=1, runs=5)
     assert next(step.points for step in drawn.steps if isinstance(step, Act)) == ("open:before",)
 

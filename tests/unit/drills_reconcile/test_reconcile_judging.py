@@ -360,7 +360,7 @@ def a_round(name: str, checks: list[Check]) -> dict[str, Any]:
     return {"case": name, "said": "s", "seconds": 3.0, "condition": condition, "checks": checks, "facts": facts}
 
 
-def test_the_report_and_its_page(tmp_path: Path) -> None:
+def test_report_is_built_and_rendered_as_a_page(tmp_path: Path) -> None:
     rounds = [a_round("planted", GOOD), a_round(AFTERWARDS, [judge.restored(FULL)])]
     found = reporting.document(
         rounds,

@@ -114,7 +114,7 @@ def test_recovery_failure_is_reported() -> None:
 
 
 # --- what is drawn ---------------------------------------------------------------------------------------------------
-def test_a_session_is_drawn_from_its_seed_and_a_round_from_its_own() -> None:
+def test_sessions_and_single_rounds_are_reproducible_from_their_seeds() -> None:
     assert instants(50, 5) == instants(50, 5) != instants(50, 6)
     for instant in instants(50, 5):
         (again,) = instants(1, 99, instant.seed)
@@ -224,7 +224,7 @@ def test_restored_copy_must_match(restored: Any) -> None:
     assert reason.startswith("restored: ")
 
 
-def test_a_good_session_passes_and_counts() -> None:
+def test_good_session_passes_and_reports_its_totals() -> None:
     found = judged(every())
     assert (found["verdict"], found["reasons"]) == ("pass", [])
     assert (found["rounds"], found["transactions"], found["torn_tails"], found["waiting_commits"]) == (6, 600, 1, 1)

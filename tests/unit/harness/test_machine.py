@@ -22,7 +22,7 @@ def test_guests_are_not_counted_twice() -> None:
     assert without == shares(ticks(BEFORE), ticks(AFTER))
 
 
-def test_a_kernel_without_steal() -> None:
+def test_missing_steal_counter_counts_as_zero() -> None:
     assert shares(ticks("cpu 1 0 0 1 0 0 0\n"), ticks("cpu 2 0 0 2 0 0 0\n")) == (0.5, 0.0)
 
 

@@ -74,7 +74,7 @@ def test_a_port_left_open_is_closed_at_start_and_opens_two_ticks_after_the_promo
 
 
 @pytest.mark.parametrize("change", [{"writable": False}, {"offline": True}, {"primary": OTHER}])
-def test_a_demotion_closes_it_and_resets_its_connections_within_a_tick(change):
+def test_demotion_closes_the_write_port_and_resets_its_connections_within_a_tick(change):
     host, firewall = keeper()
     host.run(2)
     vars(host).update(change)

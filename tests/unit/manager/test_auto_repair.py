@@ -111,9 +111,9 @@ STOPPED = dataclasses.replace(FOLLOWS, receiver="OFF")
     ],
 )
 def test_stopped_receiver_is_started_when_writes_are_unavailable(replica: Any, others: Any, started: Any) -> None:
-    everybody = dataclasses.replace(TERM, members=tuple(registered(n) for n in (1, 2, 3)))
+    all_registered = dataclasses.replace(TERM, members=tuple(registered(n) for n in (1, 2, 3)))
     primary = dataclasses.replace(CLOSED, writable=True)
-    assert stopped_receivers(everybody, {"db2": primary, "db3": replica, **others}) == started
+    assert stopped_receivers(all_registered, {"db2": primary, "db3": replica, **others}) == started
 
 
 # --- replicas with source-side semi-sync enabled ---------------------------------------------------------------------

@@ -191,7 +191,7 @@ def test_health_route_reports_polling_delay(running: Running) -> None:
     assert running.ask("GET", "/health")[0] == 503
 
 
-def test_the_page(running: Running) -> None:
+def test_status_page_shows_all_clusters_one_cluster_or_404(running: Running) -> None:
     code, headers, body = running.ask("GET", "/")
     assert code == 200 and headers["Content-Type"] == routes.HTML
     assert "CRITICAL: 1 of 2 clusters needs an operator" in read(body.decode()).visible_text

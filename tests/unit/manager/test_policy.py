@@ -232,7 +232,7 @@ def test_mutant_with_broken_rule_is_detected(
         (1763762400.0 + 7 * 86400, True),
     ],
 )
-def test_a_weekly_window(at: float, inside: bool) -> None:
+def test_weekly_window_covers_only_its_hours(at: float, inside: bool) -> None:
     assert (WEEKLY.until(at) is not None) == inside
     if inside:
         until = WEEKLY.until(at)

@@ -282,7 +282,7 @@ def test_values_are_shown_only_on_request(pair: Pair) -> None:
 
 
 @pytest.mark.parametrize("code", ["sql_error", "connection_lost"])
-def test_a_difference_counts_without_its_details(pair: Pair, code: str) -> None:
+def test_difference_is_reported_even_if_its_columns_cannot_be_read(pair: Pair, code: str) -> None:
     pair.returning.tables["t"][1] = "surplus"
     pair.returning.fails["AS d0"] = StatementFailed(code, "canary", errno=3024)
     found = pair.compare(TAIL)

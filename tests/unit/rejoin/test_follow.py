@@ -42,7 +42,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import
     uuid,
 )
 
-DEPOSED = term(3, 1, primary=2, members=(registered(1, acknowledges=False), registered(2), registered(3)))
+AFTER_FAILOVER = term(3, 1, primary=2, members=(registered(1, acknowledges=False), registered(2), registered(3)))
 COUNTED = term(3, 1, primary=2)
 assert config_values_, "the fixture of that name"
 
@@ -51,9 +51,9 @@ class Scene:
     """The rejoining server db1 and the new primary db2. ``log``: the actions, in order."""
 
     def __init__(self, settings: dict[str, Any], tmp_path: Path) -> None:
-        self.own: ServerState = bare(1, executed=gtids("1:1-100"), term=DEPOSED)
-        self.there: ServerState = primary(DEPOSED, 2, executed=gtids("1:1-100,2:1-5"))
-        self.found: list[Verdict] = [Replica(DEPOSED, self.there)]
+        self.own: ServerState = bare(1, executed=gtids("1:1-100"), term=AFTER_FAILOVER)
+        self.there: ServerState = primary(AFTER_FAILOVER, 2, executed=gtids("1:1-100,2:1-5"))
+        self.found: list[Verdict] = [Replica(AFTER_FAILOVER, self.there)]
         self.verdict = compare.EQUAL
         self.for_good = False
         self.just_cloned = False
@@ -180,14 +180,14 @@ def test_rewound_server_is_compared_without_the_lock(scene: Any, verdict: str, s
     scene.verdict = verdict
     scene.found = [Replica(COUNTED, scene.there)]
     assert scene.service.run() == code
-    surplus = str(gtids("1:101"))
+    unacknowledged = str(gtids("1:101"))
     assert scene.log[:4] == [
         "lock",
-        ("db2", "pending", surplus),
+        ("db2", "pending", unacknowledged),
         ("repoint", "db2", "lossless_repl_1", False),
         "release",
     ]
-    assert scene.log[-1] == ("db2", state, surplus)
+    assert scene.log[-1] == ("db2", state, unacknowledged)
     assert ("stop receiver" in scene.log) == (verdict == compare.DIFFERENT)
     written = record.read(scene.records)
     assert written is not None
@@ -209,7 +209,7 @@ def test_rewound_server_is_compared_while_convergence_holds_the_lock(scene: Any)
     """Convergence waits for the verdict, so the service must not wait for its lock."""
     scene.pending()
     quiet = SemiSync(source_installed=True, replica_installed=True)
-    scene.own = replica(DEPOSED, 1, receiver=receiver(2), executed=gtids("1:1-100"), semi_sync=quiet)
+    scene.own = replica(AFTER_FAILOVER, 1, receiver=receiver(2), executed=gtids("1:1-100"), semi_sync=quiet)
     assert scene.service.run() == 0
     assert scene.log == [("db2", "verified", str(gtids("1:101")))]
 
@@ -230,7 +230,9 @@ def test_errant_transactions_are_archived_and_block_replication(scene: Any) -> N
 
 
 def received(scene: Any, text: str) -> None:
-    scene.own = replica(DEPOSED, 1, receiver=receiver(3, state="OFF", retrieved=gtids(text)), executed=gtids("1:1-100"))
+    scene.own = replica(
+        AFTER_FAILOVER, 1, receiver=receiver(3, state="OFF", retrieved=gtids(text)), executed=gtids("1:1-100")
+    )
 
 
 def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discarded(scene: Any) -> None:
@@ -249,7 +251,7 @@ def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discard
 def test_relay_logs_that_may_matter_are_archived_and_kept(scene: Any, doubt: str) -> None:
     received(scene, "4:1" if doubt == "never a primary's" else "3:1")
     if doubt == "unproven promotion":
-        scene.found = [Replica(dataclasses.replace(DEPOSED, proof="unproven"), scene.there)]
+        scene.found = [Replica(dataclasses.replace(AFTER_FAILOVER, proof="unproven"), scene.there)]
     if doubt == "binlogs purged":
         scene.there = dataclasses.replace(scene.there, purged=gtids("2:1"))
     assert scene.service.run() == 0
@@ -270,8 +272,8 @@ def test_purged_binlogs_require_a_clone(scene: Any) -> None:
 
 
 LEFT_ALONE: list[tuple[str, dict[str, Any]]] = [
-    ("is writable", {"own": primary(DEPOSED, 1)}),
-    ("no other server is primary", {"found": [StillPrimary(DEPOSED)]}),
+    ("is writable", {"own": primary(AFTER_FAILOVER, 1)}),
+    ("no other server is primary", {"found": [StillPrimary(AFTER_FAILOVER)]}),
     ("not in the membership record", {"own": bare(9, executed=GtidSet())}),
     ("was just cloned", {"just_cloned": True}),
 ]

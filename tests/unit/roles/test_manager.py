@@ -146,9 +146,9 @@ def test_manager_and_modules_share_the_failover_journal_directory(changes: dict[
 def test_failover_journal_directory_is_shared_before_the_manager_starts() -> None:
     tasks = yaml.safe_load((ROLE / "tasks/service.yml").read_text())
     mine = [t for t in tasks if t.get("ansible.builtin.file", {}).get("path") == "{{ manager_journal_directory }}"]
-    made, mended = (t["ansible.builtin.file"] for t in mine)
+    made, fixed = (t["ansible.builtin.file"] for t in mine)
     assert (made["owner"], made["group"], made["mode"]) == ("root", "{{ __manager_user }}", "02770")
-    assert mended["recurse"] and mended["follow"] is False and mended["group"] == "{{ __manager_user }}"
+    assert fixed["recurse"] and fixed["follow"] is False and fixed["group"] == "{{ __manager_user }}"
     started = next(n for n, t in enumerate(tasks) if "Start the manager" in t["name"])
     assert tasks.index(mine[1]) < started
 

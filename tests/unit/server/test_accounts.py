@@ -500,7 +500,7 @@ def test_every_privilege_is_explained_in_the_modules_documentation() -> None:
                     assert privilege in note, f"{duty}: {privilege}"
 
 
-def test_the_modules_choices_are_the_duties() -> None:
+def test_duty_option_offers_every_account_duty() -> None:
     assert tuple(mysql_account.SPEC["duty"]["choices"]) == accounts.DUTIES
 
 

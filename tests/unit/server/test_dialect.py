@@ -163,7 +163,7 @@ def test_the_old_plugins_keep_their_names(new: str, old: str) -> None:
         (("rpl_semi_sync_slave_enabled",), "master"),
     ],
 )
-def test_the_generation_of_the_plugins_is_probed(names: tuple[str, ...], generation: str) -> None:
+def test_semi_sync_plugin_generation_is_detected(names: tuple[str, ...], generation: str) -> None:
     dialect = probe("8.0.36", dict.fromkeys(names, "OFF"))
     assert (dialect.version, dialect.semi_sync_generation) == ((8, 0, 36), generation)
 

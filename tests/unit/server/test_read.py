@@ -85,7 +85,7 @@ def state_of(answers: dict[str, Any]) -> ServerState:
         ("9.7.4-primary", "9.7.4-replica"),
     ],
 )
-def test_a_primary_and_its_replica_of_every_version(primary: str, replica: str) -> None:
+def test_primary_and_replica_state_is_read_on_every_version(primary: str, replica: str) -> None:
     source, state = state_of(load(f"recorded-{primary}")), state_of(load(f"recorded-{replica}"))
     semi = source.semi_sync
     assert (source.writable, source.receiver, source.applier, source.channels) == (True, None, None, ())
@@ -119,7 +119,7 @@ def test_a_primary_and_its_replica_of_every_version(primary: str, replica: str) 
 
 
 @pytest.mark.parametrize(("version", "tagged"), [("8.0.33", ""), ("8.4.2", "nightly:")])
-def test_a_replica_whose_threads_failed(version: str, tagged: str) -> None:
+def test_receiver_and_applier_errors_are_read(version: str, tagged: str) -> None:
     primary, state = (state_of(load(f"recorded-{version}-{what}")) for what in ("primary", "replica-failed"))
     assert state.receiver is not None and state.applier is not None
     assert (state.receiver.state, state.receiver.error_number) == ("CONNECTING", 2003)
@@ -149,7 +149,7 @@ def test_the_counters_of_semi_sync_are_not_mixed_up(plugins: str) -> None:
     assert {name: getattr(semi, name) for name in counted} == counted
 
 
-def test_a_primary_of_9_7_as_recorded() -> None:
+def test_recorded_9_7_primary_state_is_read() -> None:
     state = state_of(load("recorded-9.7.4-primary"))
     assert (state.version, state.version_comment, state.writable) == ("9.7.4-2", "(Debian)", True)
     assert state.executed == GtidSet.parse(f"{state.server_uuid}:1-4243")
@@ -228,7 +228,7 @@ def test_named_channel_is_not_the_default_channel() -> None:
 @pytest.mark.parametrize(
     ("running", "state"), [("Yes", "ON"), ("Connecting", "CONNECTING"), ("No", "OFF"), ("Preparing", "OFF")]
 )
-def test_the_states_of_a_receiver(running: str, state: str) -> None:
+def test_replica_io_running_maps_to_the_receiver_state(running: str, state: str) -> None:
     answers = load("recorded-8.4.2-replica-failed")
     status = dict(answers["replica_status"][0], Replica_IO_Running=running)
     read_back = state_of({**answers, "replica_status": [status]}).receiver

@@ -97,7 +97,7 @@ def test_an_error_of_the_server_leaves_the_session_usable(where: str) -> None:
         assert not connection.result.unbuffered_active
 
 
-def test_a_connection_that_breaks_between_rows() -> None:
+def test_connection_lost_between_rows_closes_the_session() -> None:
     asked, connection = session([(1,), ConnectionResetError(104, "reset")])
     with pytest.raises(StatementFailed) as caught:
         asked.query_exact("SELECT a", within=50, most=10)

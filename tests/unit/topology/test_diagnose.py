@@ -533,8 +533,8 @@ def test_unreachable_primary_is_matched_by_name_or_address(asked: tuple, name: s
 
 
 def test_without_a_term_a_writable_replica_is_not_taken_for_the_primary() -> None:
-    astray = replica(T, 2, read_only=False, super_read_only=False, **NO_ROWS)
-    assert verdicts.primary_of_record(observe(primary(T, **NO_ROWS), astray))[0] == "db1"
+    writable_replica = replica(T, 2, read_only=False, super_read_only=False, **NO_ROWS)
+    assert verdicts.primary_of_record(observe(primary(T, **NO_ROWS), writable_replica))[0] == "db1"
 
 
 def test_without_a_term_the_common_read_only_source_is_the_primary() -> None:
@@ -551,7 +551,7 @@ def test_durability_statement_uses_the_membership_record() -> None:
 
 
 # --- errant transactions ---------------------------------------------------------------------------------------------
-DEPOSED = term(primary=2, term=2, revision=2)
+AFTER_FAILOVER = term(primary=2, term=2, revision=2)
 
 
 @pytest.mark.parametrize(
@@ -566,8 +566,8 @@ DEPOSED = term(primary=2, term=2, revision=2)
     ],
 )
 def test_errant_gtids_with_reachable_primary(what: str, executed: str, surplus: str) -> None:
-    new = primary(DEPOSED, 2, executed=gtids("1:1-100,2:1-9"))
-    server = replica(DEPOSED, 3, executed=gtids(executed), receiver=receiver(2))
+    new = primary(AFTER_FAILOVER, 2, executed=gtids("1:1-100,2:1-9"))
+    server = replica(AFTER_FAILOVER, 3, executed=gtids(executed), receiver=receiver(2))
     assert verdicts.errant(server, observe(new, server), new, uuid(2)) == gtids(surplus)
 
 
@@ -596,13 +596,13 @@ def test_transactions_in_another_relay_log_are_not_errant() -> None:
     "other",
     [
         no_answer(2),
-        dataclasses.replace(replica(DEPOSED, 2, executed=EMPTY), term=None),
+        dataclasses.replace(replica(AFTER_FAILOVER, 2, executed=EMPTY), term=None),
         replica(term(term=1), 2, executed=gtids("1:1-50")),
     ],
     ids=["no other server", "an empty server", "a server from an earlier term"],
 )
 def test_former_primary_is_not_errant_without_a_server_to_compare(other: Any) -> None:
-    server = cut(replica(DEPOSED, 3, executed=gtids("1:1-100,3:1-2"), receiver=receiver(2)))
+    server = cut(replica(AFTER_FAILOVER, 3, executed=gtids("1:1-100,3:1-2"), receiver=receiver(2)))
     assert verdicts.errant(server, observe(no_answer(1), other, server), None, uuid(2)) == EMPTY
 
 

@@ -174,7 +174,7 @@ def test_levels_nest(places: tuple[tuple[str, str], ...]) -> None:
     # the documented table of proof obligations
     [(2, 1, 2, 0), (2, 2, 1, 1), (3, 1, 3, 0), (3, 2, 2, 1), (4, 2, 3, 1), (5, 3, 3, 2)],
 )
-def test_the_documented_table(n: int, k: int, required: int, may_be_lost: int) -> None:
+def test_durability_matches_the_documented_table(n: int, k: int, required: int, may_be_lost: int) -> None:
     statement = durability.assess_durability(member(1), [member(i) for i in range(2, n + 2)], k, "memory")
     assert (statement.n, statement.k, statement.acknowledgement) == (n, k, "memory")
     assert (statement.freeze_required, statement.may_be_lost_with_primary) == (required, may_be_lost)

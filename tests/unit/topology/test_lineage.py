@@ -30,7 +30,7 @@ def test_a_reused_gtid_is_found_although_the_primary_has_it() -> None:
     assert abandoned(gtids("1:1-101"), NOW, HISTORY) == gtids("1:101")
 
 
-def test_a_later_promotion_counts_as_well() -> None:
+def test_gtids_abandoned_by_a_later_promotion_are_found() -> None:
     assert abandoned(gtids("1:1-100,2:1-52"), NOW, HISTORY) == gtids("2:51-52")
 
 

@@ -155,7 +155,7 @@ NOT_GATHERED: dict[str, dict[str, tuple[Callable[[], Case], int]]] = {
 @pytest.mark.parametrize(
     ("claim", "why"), [(claim, why) for claim in CLAIMS for why in NOT_GATHERED.get(claim, {"(no situation)": None})]
 )
-def test_a_fact_that_does_not_hold_is_not_gathered(claim: str, why: str) -> None:
+def test_false_claim_is_not_collected_and_leaves_zero_loss_unproven(claim: str, why: str) -> None:
     assert claim in NOT_GATHERED, f"the claim {claim!r} has no situation here in which it fails"
     make, number = NOT_GATHERED[claim][why]
     ill = make()
@@ -173,16 +173,16 @@ def test_every_claim_has_a_remedy() -> None:
         assert f"\n    {claim} " in proofs.__doc__
 
 
-def test_running_receiver_is_not_frozen_whatever_its_source() -> None:
+def test_running_receiver_does_not_count_as_stopped_whatever_its_source() -> None:
     assert case().but(3, receiver=receiver(4)).prove().zero_loss == UNPROVEN
 
 
-def test_server_with_additional_channels_is_not_frozen() -> None:
+def test_server_with_additional_channels_does_not_count_as_stopped() -> None:
     """What it received and acknowledged on those channels is unknown."""
     assert case().but(3, channels=("", "other")).prove().zero_loss == UNPROVEN
 
 
-def test_a_server_without_a_source_is_frozen() -> None:
+def test_server_without_a_source_counts_as_stopped() -> None:
     assert case().but(3, receiver=None).prove().zero_loss == PROVEN
 
 

@@ -158,7 +158,7 @@ def test_freshness_by_the_primarys_clock(gap: float, holds: bool) -> None:
     [(0.0, True), (FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False), (60.0, False)],
 )
 def test_freshness_by_the_replicas_clock(gap: float, holds: bool) -> None:
-    """The replica had contact for that long after the last transaction, the row: the primary had stopped committing."""
+    """The replica had contact that long after the last transaction, the heartbeat row: commits had stopped."""
     judged = evaluate_heartbeat(TERM, frozen(TERM, 2), [witness(last_queued_at=NOW - gap, last_heartbeat_at=NOW)])
     assert judged.holds is holds
     assert judged.gap_replica == pytest.approx(gap, abs=0.001)
@@ -185,8 +185,8 @@ def test_clock_skew_has_no_effect(primary: int, replica: int, stale: bool) -> No
 
 
 @pytest.mark.parametrize("order", [(2, 3, 4), (4, 3, 2), (3, 4, 2)])
-def test_the_worst_witness_counts(order: tuple[int, ...]) -> None:
-    """One witness with contact long after the row shows that the row was stale, whatever the others saw."""
+def test_replica_with_the_latest_contact_decides_whether_the_heartbeat_is_stale(order: tuple[int, ...]) -> None:
+    """One replica with contact long after the heartbeat row shows that the row was stale, whatever the others saw."""
     late = {2: NOW, 3: NOW + 30, 4: NOW + 1}
     judged = evaluate_heartbeat(TERM, witness(), [witness(number, last_heartbeat_at=late[number]) for number in order])
     assert (judged.holds, judged.reasons, judged.heard_by) == (False, ("semi_sync_unobserved",), uuid(3))
@@ -266,7 +266,7 @@ def test_out_of_band_heartbeat_of_another_term_or_server_is_ignored(change: dict
     assert evaluate_heartbeat(TERM, OLD_ROW, [with_out_of_band(**change)]).reasons == ("semi_sync_unobserved",)
 
 
-def test_replica_without_out_of_band_heartbeat_is_judged_by_the_row() -> None:
+def test_replica_without_out_of_band_heartbeat_is_judged_by_the_heartbeat_row() -> None:
     """It had contact for twenty seconds after the last row, and received no semi-sync state in that time."""
     assert not evaluate_heartbeat(
         TERM, OLD_ROW, [with_out_of_band(), dataclasses.replace(with_out_of_band(3), out_of_band_heartbeats=())]

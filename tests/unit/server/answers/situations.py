@@ -29,7 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, ServerState  # isort: skip
 from tests.unit.roles.test_server import render  # isort: skip
 
-PATIENCE = 30.0
+TIMEOUT = 30.0
 PASSWORD = "for a minute only"
 ACCOUNTS = {"lossless_admin": accounts.ADMIN} | dict.fromkeys(
     ("lossless_repl_1", "lossless_repl_2"), accounts.REPLICATION
@@ -98,10 +98,10 @@ class Server:
         self._process.wait()
 
     def _connected(self, process: subprocess.Popen[bytes]) -> Session:
-        ends = time.monotonic() + PATIENCE
+        ends = time.monotonic() + TIMEOUT
         while True:
             try:
-                return Session.connect(self.member.name, "", 0, Login("root", unix_socket=self.socket), within=PATIENCE)
+                return Session.connect(self.member.name, "", 0, Login("root", unix_socket=self.socket), within=TIMEOUT)
             except HaError:
                 if process.poll() is not None or time.monotonic() > ends:
                     raise AssertionError((self.place / "log").read_text()[-2000:]) from None
@@ -118,12 +118,12 @@ class Server:
 
 def execute_all(session: Session, *statements: str) -> None:
     for statement in statements:
-        session.execute(statement, within=PATIENCE)
+        session.execute(statement, within=TIMEOUT)
 
 
 def until(session: Session, true: Callable[[ServerState], bool]) -> None:
-    ends = time.monotonic() + PATIENCE
-    while not true(state := read.read_state(session, within=PATIENCE)):
+    ends = time.monotonic() + TIMEOUT
+    while not true(state := read.read_state(session, within=TIMEOUT)):
         assert time.monotonic() < ends, state
         time.sleep(0.1)
 
@@ -153,7 +153,7 @@ def cluster(mysql: Path, plugins: dict[str, str]) -> Iterator[tuple[Server, Sess
             execute_all(session, "SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0")
             for user, duty in ACCOUNTS.items():
                 account = accounts.Account(user, "%", duty)
-                accounts.ensure(session, account, PASSWORD, set_password=True, dry=False, within=PATIENCE)
+                accounts.ensure(session, account, PASSWORD, set_password=True, dry=False, within=TIMEOUT)
             execute_all(session, "SET sql_log_bin = 1", "SET GLOBAL super_read_only = ON")
             sessions.append(session)
         members, ca = tuple(server.member for server in servers), str(place / "ca.pem")
@@ -204,7 +204,7 @@ def fail(primary: Server, source: Session, replica: Session) -> None:
         "INSERT INTO shop.orders VALUES (1)",
         "SET GLOBAL super_read_only = ON",
     )
-    if read.read_state(source, within=PATIENCE) and source.dialect and source.dialect.version >= (8, 3, 0):
+    if read.read_state(source, within=TIMEOUT) and source.dialect and source.dialect.version >= (8, 3, 0):
         execute_all(source, "SET gtid_next = 'AUTOMATIC:nightly'")
     execute_all(source, "INSERT INTO shop.orders VALUES (1)")
     until(replica, lambda state: state.applier is not None and state.applier.error_number != 0)
