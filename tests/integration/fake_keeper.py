@@ -58,10 +58,10 @@ class OutOfBandHeartbeatSender:
         row = root.one(schema.SELECT_TERM, within=5)
         root.close()
         keeper = Login(self.ACCOUNT.user, self.PASSWORD, ca=ca)
-        self.circle = QuorumState(lambda: None)
-        self.circle.order(serving=True, asking=True, revision=int(row["revision"]))
-        reader = LocalReader(self.circle, lambda: connect(first, keeper), lambda m: connect(m, keeper), time.monotonic)
+        self.quorum = QuorumState(lambda: None)
+        self.quorum.order(serving=True, asking=True, revision=int(row["revision"]))
+        reader = LocalReader(self.quorum, lambda: connect(first, keeper), lambda m: connect(m, keeper), time.monotonic)
         reader.start()
 
     def stop(self) -> None:
-        self.circle.stop()
+        self.quorum.stop()

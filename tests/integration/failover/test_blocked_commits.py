@@ -46,9 +46,9 @@ def stand_still(cluster: Any, seconds: float = 5.0) -> None:
 def test_crash_while_commits_are_blocked(lossless: Any, out_of_band: bool) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
-    mouth = cluster.start_out_of_band_heartbeat() if out_of_band else None
-    if mouth:
-        eventually(lambda: mouth.circle.said() == {"s2": "receiver ON", "s3": "receiver ON"})
+    sender = cluster.start_out_of_band_heartbeat() if out_of_band else None
+    if sender:
+        eventually(lambda: sender.quorum.last_answers() == {"s2": "receiver ON", "s3": "receiver ON"})
     stand_still(cluster)
     s1.kill()
     ended = time.time()
@@ -69,8 +69,8 @@ def test_failover_is_not_delayed_by_a_partially_received_transaction(lossless: A
     """The elected server's applier waits for the rest and ignores STOP REPLICA. The failover must not take a minute."""
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
-    mouth = cluster.start_out_of_band_heartbeat()
-    eventually(lambda: mouth.circle.said() == {"s2": "receiver ON", "s3": "receiver ON"})
+    sender = cluster.start_out_of_band_heartbeat()
+    eventually(lambda: sender.quorum.last_answers() == {"s2": "receiver ON", "s3": "receiver ON"})
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.load_ (id INT PRIMARY KEY, v LONGBLOB)")
     eventually(lambda: s2.sql("SHOW TABLES FROM app") and s3.sql("SHOW TABLES FROM app"))
     block_commits(s1, *LOAD)
