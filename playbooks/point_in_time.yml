@@ -46,7 +46,7 @@
           period with mysql_ha_restore_since.
         restore_told: >-
           {{ (restore_searched.found | map(attribute='line') | list)
-             + ['To restore the cluster to just before one of these, add -e mysql_ha_restore_before=<uuid:number>',
+             + ['To restore a copy from just before one of these, add -e mysql_ha_restore_before=<uuid:number>',
                 'To restore only this table, run lossless.mysql_ha.recover_table with mysql_ha_restore_before and mysql_ha_restore_table.']
              if restore_searched.found
              else ['Found no change to ' ~ restore_table ~ ' in the archived binlog. Run `mysql-ha backups` to see the period it covers.'] }}
@@ -98,7 +98,7 @@
       ansible.builtin.debug:
         msg:
           - >-
-            Restored {{ restore_made.restored.cluster }} to {{ restore_made.restored.moment }} on {{ inventory_hostname
-            }}. Connect with:
+            Restored a copy of {{ restore_made.restored.cluster }} as of {{ restore_made.restored.moment }} on
+            {{ inventory_hostname }}. Connect with:
           - "sudo -u lossless-mysql-backup mysql --defaults-file={{ restore_made.restored.login }}"
       when: restore_made.restored | default({}) | length > 0

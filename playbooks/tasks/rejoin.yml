@@ -13,5 +13,5 @@
   ansible.builtin.debug:
     msg: >-
       {{ [inventory_hostname ~ ': ' ~ rejoin_result.state ~ ', method ' ~ rejoin_result.way ~ ', primary ' ~ rejoin_result.primary]
-         + (['unacknowledged transactions ' ~ rejoin_result.surplus ~ ' archived in ' ~ rejoin_result.archive] if rejoin_result.surplus else [])
+         + (['the primary lacks ' ~ rejoin_result.surplus ~ ', archived in ' ~ rejoin_result.archive] if rejoin_result.surplus else [])
          + rejoin_result.why | map(attribute='message') | list + rejoin_result.steps }}

@@ -221,7 +221,7 @@ class Run:
                     "not_primary_after_all",
                     f"{new_primary} was promoted, but its state is now {after.servers[new_primary].verdict}",
                     evidence={"verdict": after.verdict, "reasons": list(after.reasons)},
-                    next_step="Run the failover again.",
+                    next_step="Run the same failover or switchover again.",
                 )
             self.report.errant.update({name: str(gtids) for name, gtids in after.errant.items()})
         names = read_replicas.in_service(self.members, row)

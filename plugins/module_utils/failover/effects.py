@@ -339,7 +339,7 @@ class LiveEffects:
                 "not_applied",
                 f"cannot promote {session.name}: it has not applied {threads.unapplied} yet",
                 evidence={"member": session.name, "unapplied": str(threads.unapplied)},
-                next_step="Run the failover again.",
+                next_step="Run the same failover or switchover again.",
             )
         return threads
 

@@ -162,7 +162,8 @@ def acknowledgement_risks(new_primary: NewPrimary) -> Iterator[Reason]:
             f"the promotion of term {row.term} was {row.proof}: clients may have received OK for transactions that"
             f" {new_primary.name} lacks",
             {"term": row.term, "proof": row.proof, "reason": row.reason},
-            f"Review the archived transactions: they may be business data that only this server has. {_CLONE_HINT}",
+            "Review the archived transactions first: they may be business data that only this server has."
+            f" {_CLONE_HINT}",
         )
     before, beat = new_primary.before, new_primary.heartbeat
     if before is None or beat is None:

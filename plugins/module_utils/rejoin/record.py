@@ -69,8 +69,8 @@ def read(directory: str = DIRECTORY) -> Optional[Record]:
             "record_unreadable",
             f"cannot read {path}: {error}",
             evidence={"path": path},
-            next_step="This file records what was truncated from the binlog. Move it aside, then clone this server with"
-            " the playbook lossless.mysql_ha.rejoin.",
+            next_step="This file records what was truncated from the binlog; without it this server cannot be verified."
+            " Save a copy, then rebuild the server with the playbook lossless.mysql_ha.replace_server.",
         ) from error
 
 

@@ -231,7 +231,8 @@ def truncate(path: str, offset: int, size: int) -> None:
             "cut_failed",
             f"cannot truncate {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Check the disk. The playbook lossless.mysql_ha.rejoin can clone the server instead.",
+            next_step="Check the disk. To clone the server instead, run the playbook lossless.mysql_ha.rejoin with"
+            " -e mysql_ha_returning=NAME -e mysql_ha_way=clone.",
         ) from error
 
 

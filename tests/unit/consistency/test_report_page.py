@@ -151,7 +151,7 @@ def test_sections_are_ordered_by_severity() -> None:
     order = [
         "Not passed: different",
         "db2 and db3 differ from the primary db1",
-        "Do not promote db2 or db3",
+        "Do not promote db2 or db3, and do not restore from their backups",
         "Differences and errors 6",
         "Server db3",
         "bank.ledger on db2, whole tables",

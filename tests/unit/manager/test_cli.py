@@ -80,7 +80,7 @@ x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover
       db2  connecting  read-only lag 0.2 s  one/b
   x   db3  unknown     timed out            one/c
     why  db1 and db3 are unreachable.
-         2026-01-31 03:02:04 UTC: db1 was not replaced: refused: no replica promoted, not yet acknowledged.
+         2026-01-31 03:02:04 UTC: the failover from db1 was refused, not yet acknowledged.
          Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable.
     next Bring back db3, then run mysql-ha explain.
     held The last recovery was refused, and nothing has changed since.

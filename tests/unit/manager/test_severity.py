@@ -177,7 +177,8 @@ def test_recovery_lines() -> None:
         "2026-01-31 03:02:04 UTC: db1 to db2, zero loss proven, outage 742 ms, not yet acknowledged."
     )
     assert severity.recovery_line(HISTORY[2]) == "2026-01-27 03:12:04 UTC: db1 to db2, zero loss proven, outage 96 ms."
-    assert "db1 was not replaced: refused" in severity.recovery_line(refused())
+    assert "the failover from db1 was refused" in severity.recovery_line(refused())
+    assert "the switchover from db1 was refused" in severity.recovery_line({**refused(), "trigger": "switchover"})
     assert "db1 is being replaced." in severity.recovery_line(recovery(outcome="running"))
 
 

@@ -247,10 +247,11 @@ def advice(report: Fields) -> str:
     differing = [each for each in every if severity_rank(each.verdict) >= severity_rank(SCHEMA_DIFFERS)]
     copies = sorted({each.on for each in differing if each.about != ASSERTION})
     if copies:
+        them, their = ("it", "its") if len(copies) == 1 else ("them", "their")
         return (
-            f"Do not promote {joined(copies, 'or')}, or restore from its backups,"
-            " until the cause is known. Find out what "
-            "wrote to it, then rebuild it from the primary (playbook replace_server). This check changed nothing."
+            f"Do not promote {joined(copies, 'or')}, and do not restore from {their} backups, until the cause is known."
+            f" Find out what wrote to {them}, then rebuild {them} from the primary (playbook replace_server)."
+            " This check changed nothing."
         )
     if differing:
         return "Review the rows with the owner of the assertion: either the data or the assertion is wrong."

@@ -478,9 +478,11 @@ def recovery_line(recovery: Fields) -> str:
     if is_maintenance(recovery):
         return f"{utc(recovery.get('at'))}: {result_text(recovery)}, {request_text(recovery)}."
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
+    operation = "switchover" if recovery.get("trigger") == "switchover" else "failover"
     what = {
         "promoted": f"{old} to {new}",
-        "running": f"{old} {'is switching over' if recovery.get('trigger') == 'switchover' else 'is being replaced'}",
+        "running": f"{old} {'is switching over' if operation == 'switchover' else 'is being replaced'}",
+        "refused": f"the {operation} from {old} was refused",
         "would_act": f"dry run: would have replaced {old}",
         "yielded": f"the failover from {old} was left to another run, which holds the lock",
         "superseded": f"another manager had already replaced {old} with {new}",
