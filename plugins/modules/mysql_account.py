@@ -145,8 +145,8 @@ notes:
     (C(LOCK INSTANCE FOR BACKUP)). SELECT, SHOW VIEW, TRIGGER and EVENT read everything that belongs in a backup.
     FLUSH_TABLES blocks commits briefly, so that the backup's GTID set is exact. PROCESS confirms that the dump program
     has its snapshot. REPLICATION CLIENT reads replication lag. SERVICE_CONNECTION_ADMIN allows the admin port. The
-    account cannot change anything. But it can read every row and every password hash: protect its password like that
-    data."
+    account cannot change rows, but EVENT and TRIGGER also allow dropping those objects. It can read every row and every
+    password hash: protect its password like that data."
   - "V(stream): for the binlog archiver. REPLICATION SLAVE receives the binlog, which contains every changed row.
     REPLICATION CLIENT lists the server's binlogs. SELECT on C(lossless_ha) and on two tables of C(performance_schema)
     identifies the primary. SERVICE_CONNECTION_ADMIN allows the admin port."
