@@ -86,4 +86,9 @@ def log_escaped(text: str) -> None:
 
 def stdout_log(program: str) -> Callable[[str], None]:
     """Return a function that logs a line to stdout with the program's name, to set it apart from mysqld's lines."""
-    return _logger(f"lossless-mysql-ha {program}: %(message)s", lambda: sys.stdout).info
+    logger = _logger(f"lossless-mysql-ha {program}: %(message)s", lambda: sys.stdout)
+
+    def log_line(text: str) -> None:
+        logger.info(text)
+
+    return log_line

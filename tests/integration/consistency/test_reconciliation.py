@@ -148,13 +148,13 @@ PLANTED = (
     Injected("UPDATE run.types SET t = '' WHERE id = 2", "types", "value", {"id": "2"}, ("t",)),
     Injected("UPDATE run.types SET t = 'X' WHERE id = 1", "types", "value", {"id": "1"}, ("t",)),
     Injected("UPDATE run.types SET b = x'00ff28', n = 1.4999999999, day = NULL, e = 'a', y = 2023 WHERE id = 1",
-            "types", "value", {"id": "1"}, ("b", "n", "day", "e", "y")),
+             "types", "value", {"id": "1"}, ("b", "n", "day", "e", "y")),
     Injected("UPDATE run.types SET at = at + INTERVAL 1 MICROSECOND WHERE id = 1", "types", "value", {"id": "1"},
-            ("at",)),
+             ("at",)),
     Injected("UPDATE run.types SET f = 0.10000001 WHERE id = 1", "types", "value", {"id": "1"}, ("f",), "clone"),
     Injected("UPDATE run.types SET bits = b'100' WHERE id = 1", "types", "value", {"id": "1"}, ("bits",), "clone"),
     Injected("UPDATE run.types SET place = ST_SRID(place, 4326) WHERE id = 1", "types", "value", {"id": "1"},
-            ("place",), "clone"),
+             ("place",), "clone"),
     Injected("UPDATE run.types SET j = '{\"a\": 2}' WHERE id = 1", "types", "value", {"id": "1"}, ("j",), "clone"),
 )  # fmt: skip
 

@@ -88,8 +88,8 @@ class SymbolicTable(Table):
     def multiset(self, prefix: str = "") -> Statement:
         return self._ask("aggregate", Range(None, None))
 
-    def buckets(self, prefixes: Sequence[str], letters: int) -> Statement:
-        return self._ask("buckets", tuple(prefixes), letters)
+    def buckets(self, prefixes: Sequence[str], digits: int) -> Statement:
+        return self._ask("buckets", tuple(prefixes), digits)
 
     def digests(self, prefixes: Sequence[str], most: int) -> Statement:
         return self._ask("digests", tuple(prefixes), most)

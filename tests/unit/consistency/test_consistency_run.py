@@ -160,18 +160,18 @@ BAD = (
     Fault("a column of another type", held("a", columns=OTHER_TYPE), "schema_differs", "columns", ("a",)),
     Fault("another collation", held("a", columns=OTHER_COLLATION), "schema_differs", "columns", ("a",)),
     Fault("a column more", held("a", columns=(*COLUMNS, {**COLUMNS[1], "name": "d"})), "schema_differs", "columns",
-        ("a",)),
+          ("a",)),
     Fault("no key", held("a", keyed=False), "schema_differs", "keys", ("a",)),
     Fault("a view in its place", held("bag", kind="VIEW"), "schema_differs", "only_on_primary", ("bag",)),
     Fault("too large without a key", held("bag", estimate=11), "skipped", "no_key", ("bag",),
-        asked={"limits": run.Limits(rows_without_key=10)}),
+          asked={"limits": run.Limits(rows_without_key=10)}),
     Fault("filters", on_r1(filtered=True), "different", "replication_filters", server="r1"),
     Fault("errant transactions", on_r1(errant="ffffffff-0000-0000-0000-000000000000:1"), "different",
-        "errant_transactions", server="r1"),
+          "errant_transactions", server="r1"),
     Fault("an applier that is stopped", stop_applier, "lagging", "replica_stands_still", ("a", "bag", "z"), "r1"),
     Fault("no answer", on_r1(down=True), "error", "no_answer", ("a", "bag", "z"), "r1"),
     Fault("the primary by another name", on_r1(uuid="00000001-0000-0000-0000-000000000000"), "error", "same_server",
-        ("a", "bag", "z"), "r1"),
+          ("a", "bag", "z"), "r1"),
 )  # fmt: skip
 
 

@@ -62,7 +62,7 @@ class Fake:
 
     def pace(self, bounds: Thresholds, **how: Any) -> Throttle:
         return Throttle(["p", "r"], self.session, bounds, statement=5.0, log=self.messages.append,
-                    clock=lambda: self.now, sleep=self.sleep, **how)  # fmt: skip
+                        clock=lambda: self.now, sleep=self.sleep, **how)  # fmt: skip
 
 
 def test_no_queries_without_thresholds() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business import (
-    read_only_sql as read_only_sql,
+    read_only_sql,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business.read_only_sql import (
     problems,
