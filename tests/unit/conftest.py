@@ -7,6 +7,7 @@ import importlib
 import os
 import socket
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -52,3 +53,11 @@ def _block_remote_connections(monkeypatch: pytest.MonkeyPatch) -> None:
         connect(self, address)
 
     monkeypatch.setattr(socket.socket, "connect", guarded)
+
+
+@pytest.fixture(autouse=True)
+def default_umask() -> Iterator[None]:
+    """Give each test the same umask: a service's ``main`` that runs in this process changes it."""
+    previous = os.umask(0o022)
+    yield
+    os.umask(previous)

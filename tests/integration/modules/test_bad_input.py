@@ -101,7 +101,7 @@ CASES = [
         lambda f: {"name": "nobody"},
         {MEMBER: "unknown_member"},
         ("'nobody'",),
-        "Name one of the members",
+        "Name a member of the cluster",
     ),
     Case("empty member list", lambda f: {"members": []}, everywhere("no_members"), ("empty",), "mysql_ha_hosts"),
     Case(

@@ -14,6 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Rejoin
 
 RELEASES = sorted((Path(__file__).parents[2] / "unit/released").glob("*.tgz"))
+MEMBERS = {"8e4a526": ["db1", "db2", "db3"], "1e4ae68": ["db1", "db2", "db3", "db4", "db5"]}
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.stem)
@@ -32,7 +33,7 @@ def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: 
     session = Session.connect(server.name, server.address, 33062, cluster.login, within=5)
     schema.create(session, within=5)
     found = schema.term_from_row(session.one(schema.SELECT_TERM, within=5))
-    assert found.revision == before["term"] and [member.name for member in found.members] == ["db1", "db2", "db3"]
+    assert found.revision == before["term"] and [member.name for member in found.members] == MEMBERS[release.stem]
     heartbeats = [schema.heartbeat_from_row(row) for row in session.query(schema.SELECT_HEARTBEATS, within=5)]
     assert found.primary_uuid in {heartbeat.server_uuid for heartbeat in heartbeats}
     (returned,) = schema.read_rejoin_states(session, within=5)

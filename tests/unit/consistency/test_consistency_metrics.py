@@ -7,6 +7,7 @@ import re
 from typing import Any, Optional
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import prometheus
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import metrics
 from hypothesis import given
@@ -137,7 +138,7 @@ def test_malicious_names_are_escaped_in_labels() -> None:
 
 
 def test_without_escaping_the_parser_refuses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(metrics, "_escaped", str)
+    monkeypatch.setattr(prometheus, "_escaped", str)
     with pytest.raises((Malformed, UnicodeEncodeError)):
         render(reports.hostile())
 

@@ -209,12 +209,12 @@ def test_unreadable_journal_is_not_treated_as_missing(shared: Path) -> None:
 DETECT = """
 import json, os, sys
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.interrupted import Interrupted
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.interrupted import InterruptedRuns
 os.setgroups([])
 os.setgid({group})
 os.setuid({user})
 try:
-    found = Interrupted(sys.argv[1], wall=lambda: 1e9).of("ledger")
+    found = InterruptedRuns(sys.argv[1], wall=lambda: 1e9).of("ledger")
     print(json.dumps(found.run_id if found else None))
 except HaError as error:
     print(json.dumps([error.code, error.evidence["path"]]))

@@ -40,6 +40,7 @@ def offered(root: Path) -> dict[str, Any]:
         for entry, spec in yaml.safe_load(path.read_text())["argument_specs"].items():
             roles[f"{path.parts[-3]}:{entry}"] = _shape(spec.get("options") or {})
     manager = _texts(root / "plugins/module_utils/manager", "*.py")
+    manager += _texts(root / "plugins/module_utils", "service_runner.py")
     routes = re.findall(r"`((?:GET |POST )?/(?:api|health|metrics|clusters?)\b[^`\s]*)", _texts(root / "docs", "*.md"))
     found = {
         "modules": modules,

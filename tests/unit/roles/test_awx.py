@@ -91,7 +91,7 @@ def test_rulebook_answers_the_surveys_of_its_jobs():
 
 
 @pytest.mark.parametrize(
-    ("module", "message"), [("mysql_topology_info", "give members"), ("mysql_account", "delegate_to")]
+    ("module", "message"), [("mysql_topology_info", "set members"), ("mysql_account", "delegate_to")]
 )
 def test_community_mysql_option_gets_a_hint(module, message):
     done = subprocess.run(
@@ -102,4 +102,7 @@ def test_community_mysql_option_gets_a_hint(module, message):
         text=True,
         check=False,
     )
-    assert re.match(f"No login_host here: .*{message}.* No check_hostname here", json.loads(done.stdout)["msg"])
+    assert re.match(
+        f"Option login_host is not supported: .*{message}.* Option check_hostname is not supported",
+        json.loads(done.stdout)["msg"],
+    )

@@ -218,7 +218,7 @@ def test_option_file_is_validated_before_any_change() -> None:
         < main.index("tls.yml")
         < main.index("configure.yml")
     )
-    assert "--validate-config" in draft and ".server.obstacles" in draft
+    assert "--validate-config" in draft and ".server.config_precheck" in draft
 
 
 @pytest.mark.parametrize(
