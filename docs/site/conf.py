@@ -1,4 +1,4 @@
-"""How Sphinx makes the site: make docs."""
+"""Sphinx configuration for make docs."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ html_show_copyright = False
 highlight_language = "none"
 myst_heading_anchors = 4
 antsibull_ext_color_scheme = "default-autodark"
-# The reference names pages of Ansible's own manual, which is not fetched.
+# The reference links to the Ansible manual, which is not fetched.
 suppress_warnings = ["ref.ref", "toc.not_included"]
 
 
 def _without_contents(_app: Any, _name: str, source: list[str]) -> None:
-    """The theme shows each page's contents beside it, and paints a second list red."""
+    """Remove the table of contents: the theme has its own, and flags a second one as an error."""
     source[0] = re.sub(r"(?m)^\.\. contents::\n(?: +:.*\n)*", "", source[0])
 
 
