@@ -9,6 +9,7 @@ import json
 import random
 import time
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import PROOFS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
@@ -80,7 +81,8 @@ class Deployed:
 
     def directories(self) -> list[str]:
         """Return the backup directories, complete or not."""
-        return [name for name in self._hosts.run(HOST, "ls", f"{_DIRECTORY}/full").split() if name[0].isdigit()]
+        names = self._hosts.run(HOST, "ls", f"{_DIRECTORY}/full").split()
+        return [name for name in names if name[0].isdigit() and not name.endswith(PROOFS)]
 
 
 def deployed(cluster: Cluster) -> list[Deployed]:
