@@ -9,6 +9,7 @@ strings unexpectedly: ``no`` is a boolean and ``+10:00`` is 600. A parser return
 
 from __future__ import annotations
 
+import datetime
 import ipaddress
 import math
 import re
@@ -68,6 +69,11 @@ def source_password(value: Any) -> str:
 def label(value: Any) -> str:
     """Parse a string that YAML may have read as a float: series ``8.4``, rack ``1.2``."""
     return str(value) if isinstance(value, float) else text(value)
+
+
+def timestamp(value: Any) -> str:
+    """Parse a point in time into text for a module. YAML reads an unquoted one as a date or a number."""
+    return value.isoformat() if isinstance(value, datetime.date) else label(value)
 
 
 def pem(value: Any) -> str:

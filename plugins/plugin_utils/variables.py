@@ -177,8 +177,8 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_restore_state": Variable(values.one_of("present", "absent"), "present"),
     "mysql_ha_restore_into": Variable(values.absolute, f"{_STATE}-restored/copy"),
     "mysql_ha_restore_table": Variable(values.text),
-    "mysql_ha_restore_since": Variable(values.strict_text),
-    "mysql_ha_restore_until": Variable(values.strict_text),
+    "mysql_ha_restore_since": Variable(values.timestamp),
+    "mysql_ha_restore_until": Variable(values.timestamp),
     "mysql_ha_restore_through": Variable(values.text),
     "mysql_ha_restore_before": Variable(values.text),
     "mysql_ha_restore_without": Variable(values.names(), []),
@@ -267,6 +267,12 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
             continue
         if variable.secret and isinstance(found, int):
             Display().warning(f"{name} is a number. Write it in quotes: YAML changes a number that begins with 0.")
+        # Ansible splits -e name=value at spaces and keeps the rest here. Without its zone, a time is hours off.
+        if variable.kind is values.timestamp and (rest := read("_raw_params")):
+            raise AnsibleLookupError(
+                f"{name} is {found!r}, and {rest!r} on the command line belongs to no variable. Quote a value with"
+                f" spaces twice: -e \"{name}='{found} {rest}'\""
+            )
         try:
             return variable.kind(found)
         except InvalidValue as expected:

@@ -121,7 +121,7 @@ def test_timestamps_are_parsed_in_common_formats(text: str, expected: int) -> No
     assert timestamps.parse(text) == expected
 
 
-@pytest.mark.parametrize("text", ["", "yesterday", "2026-12-23", "2026-13-23 14:00", "23.12.2026 14:00", "14:00"])
+@pytest.mark.parametrize("text", ["", "yesterday", "2026-12-23", "2026-13-23 14:00", "03.12.2026 14:00", "14:00"])
 def test_invalid_timestamp_is_refused(text: str) -> None:
     with pytest.raises(HaError) as caught:
         timestamps.parse(text)
