@@ -49,6 +49,14 @@ options:
       - The first transaction to exclude, such as the one that dropped a table.
       - Find it with M(lossless.mysql_ha.mysql_binlog_stream) and state V(searched).
     type: str
+  timeline:
+    description:
+      - The timeline to restore, as C(mysql-ha backups) lists it. Each rebuild of the cluster from a restore starts one.
+      - >-
+        V(0) chooses the timeline that was in production at O(until), the one that committed O(through) or O(before),
+        and otherwise the current one. A timeline that does not contain the target is refused.
+    type: int
+    default: 0
   without:
     description:
       - >-
@@ -138,6 +146,7 @@ restored:
   sample:
     cluster: ledger
     backup: 20261223T011500Z-clone
+    timeline: 1
     moment: 2026-12-23 11:59:58 UTC
     last: 3e11fa47-71ca-11e1-9e33-c80aa9429562:4710
     last_at: 1798027198.25
@@ -195,6 +204,7 @@ SPEC = {
     "until": {"type": "str"},
     "through": {"type": "str"},
     "before": {"type": "str"},
+    "timeline": {"type": "int", "default": 0},
     "without": {"type": "list", "elements": "str", "default": []},
     "tables": {"type": "list", "elements": "str", "default": []},
     "backup": {"type": "str"},
@@ -224,6 +234,7 @@ def work(params, check_mode, warn):
                 parse_target(params["until"], params["through"], params["before"]),
                 params["backup"] or "",
                 params["replay"],
+                params["timeline"],
             ),
             cluster=params["cluster"] or "",
             without=target.expand_gtids(params["without"]),

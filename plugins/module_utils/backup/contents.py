@@ -7,8 +7,9 @@ import dataclasses
 from typing import Iterable, Optional, Union
 
 from ..gtid import EMPTY, GtidSet
-from .index import Closed, Entry, Epoch, Removed
+from .index import Closed, Entry, Epoch, Removed, Timeline
 from .manifest import Manifest, Proof
+from .manual_rollback import with_inferred_timelines
 from .schedule import Failed
 
 PASS = "pass"
@@ -62,6 +63,7 @@ class Status:
     :param lag_s: at ``at``, everything committed at least this long before was archived; None if unknown.
     :param previous: the Previous_gtids of the open file; None if not reported.
     :param position: bytes of the open file that have been received.
+    :param complete_at: the last Unix time at which the source had nothing more to send; 0 if unknown.
     """
 
     at: float
@@ -75,11 +77,12 @@ class Status:
     message: str = ""
     previous: Optional[GtidSet] = None
     position: int = 0
+    complete_at: float = 0.0
 
     @property
     def through(self) -> float:
         """Return the Unix time up to which the archived binlog is complete."""
-        known = self.durable_at / 1e6
+        known = max(self.durable_at / 1e6, self.complete_at)
         return known if self.lag_s is None else max(known, self.at - self.lag_s)
 
 
@@ -132,11 +135,15 @@ class Contents:
 def without_removed(entries: Iterable[Entry]) -> tuple[Entry, ...]:
     """Drop removed files from an index, except the last one with transactions, where the retained binlog starts.
 
-    This keeps the memory for an index of many years proportional to the files that exist.
+    This keeps the memory for an index of many years proportional to the files that exist. Timelines are inferred
+    first, because that needs the whole index.
     """
-    found: dict[tuple[str, str], Union[Epoch, Closed]] = {}
+    found: dict[tuple[str, str], Union[Epoch, Closed, Timeline]] = {}
     last: Optional[Removed] = None
-    for entry in entries:
+    for entry in with_inferred_timelines(entries):
+        if isinstance(entry, Timeline):
+            found["", str(entry.number)] = entry
+            continue
         if isinstance(entry, Epoch):
             found[entry.name, ""] = entry
             continue

@@ -3,18 +3,20 @@
 
 A second is covered if a full backup is not newer than it, and every transaction committed between that backup and that
 second is in consecutive archived binlog files. Continuity is judged by GTIDs alone. Times are commit times, by the
-source's clock.
+source's clock. Each timeline has its own ranges: it inherits its parent's binlog up to the fork.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import math
 from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
 from ..gtid import union as union_of
 from .contents import Contents, FullBackup, Status
-from .index import RESET, Closed, Epoch
+from .index import RESET, Closed, Epoch, Timeline
+from .lineage import Lineage
 
 _RESET = "the source's binlog was reset: since then the same GTIDs identify other transactions"
 _ERRANT = "the backup contains transactions that the next primary never received"
@@ -45,7 +47,8 @@ class RestorableRange:
 class RollForwardFile:
     """A binlog file to roll forward through. ``entry``: None for the file that is being received.
 
-    :param without: unacknowledged transactions of an old primary. They are the file's last ones and must be skipped.
+    :param without: unacknowledged transactions of an old primary, and those after a fork. They are the file's last ones
+        and must be left out.
     """
 
     entry: Optional[Closed]
@@ -65,6 +68,8 @@ class _BinlogFile:
     :param lost: why the file itself is unusable, or empty.
     :param entry: its index entry; None for the open file. ``removed``: removed by retention.
     :param unsaid: it is the very first file, and its Previous_gtids are not known yet.
+    :param past_fork: its transactions that belong only to an ancestor of the timeline.
+    :param boundary: it is no file, but the GTID set with which a timeline starts or ends.
     """
 
     before: GtidSet
@@ -77,6 +82,8 @@ class _BinlogFile:
     entry: Optional[Closed] = None
     removed: bool = False
     previous_unknown: bool = False
+    past_fork: GtidSet = EMPTY
+    boundary: bool = False
 
 
 @dataclasses.dataclass
@@ -134,6 +141,33 @@ class _History:
             )
         )
 
+    def add_boundary(self, gtids: GtidSet, until: float, what: str) -> None:
+        """Record that the cluster had exactly these transactions until this time."""
+        unknown = gtids - self.held
+        gap = self.gap or (f"{len(unknown)} transactions {what} are not in any archived file" if unknown else "")
+        self.files.append(_BinlogFile(gtids, gtids, EMPTY, 0.0, until, gap, boundary=True))
+        self.held, self.gap = gtids, ""
+
+    def fork(self, timeline: Timeline) -> None:
+        """Drop everything that a child timeline does not inherit, and continue with that timeline."""
+        base, restored_to = timeline.base, timeline.restored_to
+        inherited = [file.before <= base and (file.after <= base or bool(file.gtids & base)) for file in self.files]
+        self.errant = [
+            (sum(inherited[:before]), at, alone)
+            for before, at, alone in self.errant
+            # Unacknowledged transactions are part of a timeline that was restored from a backup with them.
+            if not (alone & base and at > restored_to > 0)
+        ]
+        self.files = [_up_to_fork(file, timeline) for file, kept in zip(self.files, inherited) if kept]
+        self.held, self.epoch, self.gap = self.files[-1].after if self.files else EMPTY, "", ""
+        self.add_boundary(base, timeline.at, f"from before timeline {timeline.number}")
+
+    @property
+    def start(self) -> float:
+        """Return the time of the first transaction, or when the history began if that is earlier."""
+        firsts = (file.entry.first / 1e6 for file in self.files if file.entry and file.entry.first)
+        return min(self.began, next(firsts, self.began))
+
     def link_files(self) -> None:
         """Precompute the consecutive runs of files, which are the same for every backup."""
         self.ends = [(number, file.last) for number, file in enumerate(self.files)]
@@ -178,10 +212,56 @@ class _History:
 
 
 class ArchivedBinlog:
-    """The archived binlog of a repository, and how far it can roll a backup forward."""
+    """The archived binlog of one timeline, and how far it can roll a backup forward."""
 
-    def __init__(self, contents: Contents) -> None:
-        self._histories = _histories(contents)
+    def __init__(self, contents: Contents, timeline: int = 0) -> None:
+        """:param timeline: 0 for the current one."""
+        self._contents = contents
+        self.lineage = Lineage(contents)
+        self.timeline = timeline or self.lineage.current
+        self._histories: list[_History] = []
+        self._abandoned: list[TimeRange] = []
+        """When ancestors were in a history that began with a reset after the fork."""
+        self._end = ""
+        for each in self.lineage.ancestry(self.timeline):
+            if each.parent:
+                self._fork(each)
+            _extend(self._histories, contents, self.lineage, each.number)
+        successor = self.lineage.successor(self.timeline)
+        if successor is not None and self._histories:
+            until = successor.at if successor.complete else successor.replaced_through
+            self._histories[-1].add_boundary(successor.replaced, until, f"at the end of timeline {self.timeline}")
+            if not successor.complete:
+                self._end = f"timeline {self.timeline} ended, and its last transactions may not have been archived"
+        for history in self._histories:
+            history.link_files()
+
+    def _fork(self, timeline: Timeline) -> None:
+        histories = self._histories
+        while len(histories) > 1 and histories[-1].start > timeline.restored_to > 0:
+            self._abandoned.append(TimeRange(histories.pop().began, timeline.at))
+        if not histories:
+            histories.append(_History(-math.inf))
+        histories[-1].fork(timeline)
+
+    def serves(self, full: FullBackup) -> bool:
+        """Return whether this timeline can be restored from a backup. ``reach`` and ``path`` require that."""
+        taken = full.manifest.finished_at
+        return self.lineage.serves(full, self.timeline) and not any(
+            span.start <= taken < span.end for span in self._abandoned
+        )
+
+    def files(self) -> tuple[RollForwardFile, ...]:
+        """Return the existing files of this timeline and its ancestors, in order."""
+        return tuple(
+            RollForwardFile(file.entry, file.past_fork)
+            for history in self._histories
+            for file in history.files
+            if not file.boundary and not file.removed and not file.lost
+        )
+
+    def _why_it_ends(self, history: _History) -> str:
+        return self._end if history is self._histories[-1] else _RESET
 
     def _history_of(self, full: FullBackup) -> tuple[int, bool]:
         """Return the history in which a backup was taken, and whether that is certain.
@@ -196,24 +276,33 @@ class ArchivedBinlog:
             return number - 1, False
         return number, number + 1 == len(self._histories) or manifest.finished_at <= self._histories[number].commit
 
-    def unneeded(self, fulls: Sequence[FullBackup]) -> tuple[Closed, ...]:
-        """Return the oldest existing files, up to the first one that any of these backups needs.
+    def unneeded(self, fulls: Sequence[FullBackup], timelines: Iterable[int] = ()) -> tuple[Closed, ...]:
+        """Return the existing files that these backups do not need on any of these timelines, by default on any.
 
         The newest file is always kept: the archiver resumes from it.
         """
-        bases = [(full.manifest.gtids, *self._history_of(full)) for full in fulls]
+        needed = {
+            (entry.epoch, entry.file)
+            for number in tuple(timelines) or self.lineage.timelines
+            for entry in (self if number == self.timeline else ArchivedBinlog(self._contents, number)).needed(fulls)
+        }
+        needed |= self._contents.removed
+        closed = [entry for entry in self._contents.entries if isinstance(entry, Closed)]
+        return tuple(entry for entry in closed[:-1] if (entry.epoch, entry.file) not in needed)
+
+    def needed(self, fulls: Sequence[FullBackup]) -> tuple[Closed, ...]:
+        """Return the existing files of this timeline, from the first one that any of these backups needs."""
+        bases = [(full.manifest.gtids, *self._history_of(full)) for full in fulls if self.serves(full)]
         existing = [
             (n, f) for n, history in enumerate(self._histories) for f in history.files if f.entry and not f.removed
         ]
-        found: list[Closed] = []
-        for number, file in existing[:-1]:
+        for position, (number, file) in enumerate(existing):
             if any(
                 history < number or (history == number and not (certain and file.gtids <= has))
                 for has, history, certain in bases
             ):
-                break
-            found += [file.entry] if file.entry else []
-        return tuple(found)
+                return tuple(file.entry for _number, file in existing[position:] if file.entry)
+        return ()
 
     def reach(self, full: FullBackup) -> RestorableRange:
         """Return how far this backup can be rolled forward."""
@@ -246,7 +335,7 @@ class ArchivedBinlog:
             return RestorableRange(span, _ERRANT)
         if first == len(files):
             gap = next((file.gap for file in files if file.gap and not file.before <= held), "")
-            return RestorableRange(span, gap or (_RESET if history is not self._histories[-1] else ""))
+            return RestorableRange(span, gap or self._why_it_ends(history))
         # Every backup that started after the archiver contains all transactions from before the archiver started.
         too_old = files[first].previous_unknown and full.manifest.started_at < history.began
         last, until = (-1, 0.0) if too_old else history.forward(held, first)
@@ -255,7 +344,7 @@ class ArchivedBinlog:
             return RestorableRange(span, why, _RESTORE_FILE_HINT if files[first].lost else "")
         span = TimeRange(taken, max(span.end, until))
         if last + 1 == len(files):
-            return RestorableRange(span, _RESET if history is not self._histories[-1] else "")
+            return RestorableRange(span, self._why_it_ends(history))
         # The next file may only reveal a gap that an earlier file caused.
         unusable = (file for file in (files[last + 1], *files[first : last + 1]) if file.gap or file.lost)
         blamed = next(unusable, files[last + 1])
@@ -272,16 +361,18 @@ class ArchivedBinlog:
         first = next((n for n, file in enumerate(history.files) if not file.gtids <= held), len(history.files))
         return tuple(
             RollForwardFile(
-                history.files[n].entry, union_of(alone for before, _at, alone in history.errant if before > n)
+                history.files[n].entry,
+                history.files[n].past_fork | union_of(alone for before, _at, alone in history.errant if before > n),
             )
             for n in history.path(held, first)
+            if not history.files[n].boundary
         )
 
 
-def _histories(contents: Contents) -> list[_History]:
+def _extend(found: list[_History], contents: Contents, lineage: Lineage, timeline: int) -> None:
+    """Add the files that were archived while this timeline was in production."""
     removed, absent = contents.removed, contents.absent
-    found: list[_History] = []
-    for entry in contents.entries:
+    for entry in lineage.entries(timeline):
         if isinstance(entry, Epoch):
             if not found or entry.reason == RESET:
                 found.append(_History(entry.at))
@@ -296,14 +387,23 @@ def _histories(contents: Contents) -> list[_History]:
             if found[-1].was_reset(entry.epoch, entry.previous):
                 found.append(_History(entry.first / 1e6 or found[-1].commit))
             found[-1].add(entry, lost, removed=gone)
-    status, epochs = contents.status, contents.epochs
-    if status is not None and epochs and status.epoch == epochs[-1].name:
+    status = lineage.status(timeline)
+    if status is not None:
         if found[-1].was_reset(status.epoch, status.previous):
             found.append(_History(max(status.durable_at / 1e6, found[-1].commit)))
         found[-1].add_open(status)
-    for history in found:
-        history.link_files()
-    return found
+
+
+def _up_to_fork(file: _BinlogFile, timeline: Timeline) -> _BinlogFile:
+    """Return the part of a parent's file that a timeline inherits."""
+    base, entry = timeline.base, file.entry
+    if entry is None or entry.gtids <= base:
+        return file
+    at = min(file.commit, timeline.restored_to or entry.first / 1e6)
+    past_fork = file.past_fork | (entry.gtids - base)
+    return dataclasses.replace(
+        file, after=file.after & base, gtids=file.gtids & base, commit=at, last=at, past_fork=past_fork
+    )
 
 
 def _discard_unacknowledged(files: list[_BinlogFile], alone: GtidSet) -> None:
@@ -314,8 +414,8 @@ def _discard_unacknowledged(files: list[_BinlogFile], alone: GtidSet) -> None:
 
 
 def restorable_ranges(contents: Contents, stream: ArchivedBinlog) -> Mapping[str, RestorableRange]:
-    """Return the restorable range of each restorable full backup, by name."""
-    return {full.name: stream.reach(full) for full in contents.fulls if not full.problem}
+    """Return the restorable range of each restorable full backup that serves the stream's timeline, by name."""
+    return {full.name: stream.reach(full) for full in contents.fulls if not full.problem and stream.serves(full)}
 
 
 def union(found: Iterable[TimeRange]) -> tuple[TimeRange, ...]:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """The index of the archived binlog: the lines of ``stream/index.jsonl``. Pure: lines in, values out.
 
-Each line contains the SHA-256 of the previous one, so a changed, lost or inserted line is detected. There are three
-kinds of lines: an epoch started, a file was closed, a file was removed by retention.
+Each line contains the SHA-256 of the previous one, so a changed, lost or inserted line is detected. There are four
+kinds of lines: an epoch started, a file was closed, a file was removed by retention, a timeline started.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 
 START, FAILOVER, GAP, RESET = "start", "failover", "gap", "reset"
-"""Why an epoch started: it is the first; another server became primary; transactions were purged before they were
-archived; the source's binlog is not the one archived so far.
+"""Why an epoch started: it is the first of its timeline; another server became primary; transactions were purged
+before they were archived; the source's binlog is not the one archived so far.
 """
 
 
@@ -77,10 +77,57 @@ class Removed:
     at: float
 
 
-Entry = Union[Epoch, Closed, Removed]
-_KINDS: Mapping[str, type[Any]] = {"epoch": Epoch, "closed": Closed, "removed": Removed}
+@dataclasses.dataclass(frozen=True)
+class Timeline:
+    """The cluster was rebuilt from a restore. Everything before the first such entry is timeline 1.
+
+    It replaces the timeline before it in production, which need not be its parent.
+
+    :param parent: the timeline that was restored; ``base``: the restored GTID set.
+    :param restored_to: Unix commit time of the last restored transaction; 0 if unknown.
+    :param at: Unix time from which it is in production.
+    :param skipped: transactions of the parent that are in ``base`` as empty transactions.
+    :param complete: the archive holds everything that the replaced timeline committed.
+    :param run_id: the run that started it.
+    :param retired: server UUIDs of the replaced clusters.
+    :param replaced: the GTID set at the end of the replaced timeline's archived binlog, which was complete up to the
+        Unix time ``replaced_through``.
+    :param discarded: the known transactions of the replaced timeline that are not in ``base``.
+    :param inferred: it is not in the index, because the cluster was rebuilt by hand; see ``manual_rollback``.
+    """
+
+    number: int
+    parent: int
+    base: GtidSet
+    restored_to: float
+    at: float
+    skipped: GtidSet = EMPTY
+    complete: bool = False
+    run_id: str = ""
+    retired: tuple[str, ...] = ()
+    replaced: GtidSet = EMPTY
+    replaced_through: float = 0.0
+    discarded: GtidSet = EMPTY
+    inferred: bool = False
+
+
+Entry = Union[Epoch, Closed, Removed, Timeline]
+_KINDS: Mapping[str, type[Any]] = {"epoch": Epoch, "closed": Closed, "removed": Removed, "timeline": Timeline}
 _NAMES = {kind: name for name, kind in _KINDS.items()}
-_SETS = frozenset({"missing", "alone", "unlogged", "previous", "gtids"})
+_SETS = frozenset({"missing", "alone", "unlogged", "previous", "gtids", "base", "skipped", "replaced", "discarded"})
+
+
+def executed_after(held: GtidSet, entry: Entry) -> GtidSet:
+    """Return the GTID set at the end of the archive after one more entry."""
+    if isinstance(entry, Timeline):
+        return entry.base
+    if isinstance(entry, Closed):
+        return held | entry.previous | entry.gtids
+    if isinstance(entry, Epoch):
+        # After a reset, the source reuses GTIDs of archived transactions; an old primary may reuse those of its
+        # unacknowledged ones. No server can supply the missing transactions, so they are never asked for again.
+        return (EMPTY if entry.reason == RESET else held - entry.alone) | entry.missing
+    return held
 
 
 def digest(line: str) -> str:
@@ -108,6 +155,8 @@ def entries(lines: Iterable[str]) -> Iterator[Entry]:
             kind = _KINDS[found.pop("kind")]
             known = {field.name for field in dataclasses.fields(kind)}
             values = {key: GtidSet.parse(value) if key in _SETS else value for key, value in found.items()}
+            if "retired" in values:
+                values["retired"] = tuple(values["retired"])
             yield kind(**{key: value for key, value in values.items() if key in known})
         except (ValueError, TypeError, KeyError, AttributeError, HaError) as error:
             raise HaError(

@@ -150,6 +150,7 @@ class Reader:
             message=str(found.get("message") or ""),
             previous=None if found.get("previous") is None else GtidSet.parse(found["previous"]),
             position=int(_number(found.get("position") or 0)),
+            complete_at=_number(found.get("complete_at") or 0),
         )
 
     # --- full backups ------------------------------------------------------------------------------------------------
@@ -275,6 +276,8 @@ def check_names(entry: index.Entry) -> None:
 
     :raises HaError: ``index_broken``.
     """
+    if isinstance(entry, index.Timeline):
+        return
     names = [entry.name] if isinstance(entry, index.Epoch) else [entry.epoch, entry.file]
     names += [entry.stored] if isinstance(entry, index.Closed) else []
     for name in names:

@@ -9,6 +9,7 @@ from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 
 from ..backup.contents import Contents, FullBackup
 from ..backup.coverage import ArchivedBinlog, RestorableRange, RollForwardFile
+from ..backup.lineage import Lineage
 from ..backup.manifest import CLONE, MYDUMPER, MYSQLDUMP, PHYSICAL, XTRABACKUP, Manifest
 from ..coerce import utc
 from ..gtid import EMPTY, GtidSet
@@ -16,6 +17,7 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import version_tuple
 from ..units import format_size
 from .target import Before, Moment, Newest, Target, Through
+from .timeline_choice import choose_timeline
 
 LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: "myloader", MYSQLDUMP: "mysql"}
 """The program, besides mysqld, that loads a backup of each method."""
@@ -55,11 +57,16 @@ class HostFacts:
 
 @dataclasses.dataclass(frozen=True)
 class RestoreSpec:
-    """What to restore. ``backup``: name of the full backup; empty for the newest one that this host can load."""
+    """What to restore.
+
+    :param backup: name of the full backup; empty for the newest one that this host can load.
+    :param timeline: 0 for the one that contains the target, or without a target the current one.
+    """
 
     target: Target
     backup: str = ""
     replay: str = RELAY_LOGS
+    timeline: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -67,17 +74,21 @@ class RestorePlan:
     """A restore plan.
 
     ``files``: all archived binlogs after the backup; they are read until the target is reached. ``ends_early``: for a
-    restore of the latest state, why they do not reach the present.
+    restore of the latest state, why they do not reach the present. ``skipped``: transactions after the backup that are
+    empty on this timeline.
     """
 
     full: Manifest
     files: tuple[RollForwardFile, ...]
     ends_early: str = ""
+    timeline: int = 1
+    skipped: GtidSet = EMPTY
 
     @property
     def sentence(self) -> str:
         size = format_size(self.full.data_size)
-        return f"restore {self.full.name} ({size}), then {len(self.files)} archived binlog files"
+        timeline = f" of timeline {self.timeline}" if self.timeline > 1 else ""
+        return f"restore {self.full.name} ({size}), then {len(self.files)} archived binlog files{timeline}"
 
 
 def decide(
@@ -87,8 +98,11 @@ def decide(
 
     :param without: transactions to skip, which requires a backup older than they are.
     """
-    stream = ArchivedBinlog(contents)
-    usable = [full for full in contents.fulls if not full.problem]
+    timeline = choose_timeline(Lineage(contents), spec.target, spec.timeline)
+    if isinstance(timeline, Reason):
+        return Refusal((timeline,))
+    stream = ArchivedBinlog(contents, timeline)
+    usable = [full for full in contents.fulls if not full.problem and stream.serves(full)]
     named = [full for full in usable if spec.backup in ("", full.name)]
     reaches = {full.name: stream.reach(full) for full in named}
     received = contents.status.durable if contents.status else EMPTY
@@ -96,10 +110,13 @@ def decide(
         full for full in named if _reaches(full, reaches[full.name], stream.path(full), received, spec.target)
     ]
     if not candidates:
-        return Refusal((_unreachable_reason(contents, spec, reaches),))
+        return Refusal(
+            (_other_timeline_reason(contents, spec, stream) or _unreachable_reason(contents, spec, reaches),)
+        )
     best = max(candidates, key=lambda full: (not without & full.manifest.gtids, _rank(full, host)))
     ends_early = reaches[best.name].why if isinstance(spec.target, Newest) else ""
-    found = RestorePlan(best.manifest, stream.path(best), ends_early)
+    skipped = stream.lineage.skipped(timeline) - best.manifest.gtids
+    found = RestorePlan(best.manifest, stream.path(best), ends_early, timeline, skipped)
     reasons = tuple(_refusal_reasons(found, contents, spec, host))
     return Refusal(reasons) if reasons else found
 
@@ -126,6 +143,8 @@ def _files_up_to(files: Sequence[RollForwardFile], target: Target) -> Iterator[R
     for passage in files:
         yield passage
         entry = passage.entry
+        if entry is not None and entry.gtids & passage.without:
+            continue
         if entry is not None and isinstance(target, Moment) and entry.last > target.at:
             return
         if entry is not None and isinstance(target, (Through, Before)) and target.gtid.as_set() <= entry.gtids:
@@ -146,11 +165,32 @@ def _reaches(
         gtid = target.gtid.as_set()
         if gtid <= full.manifest.gtids:
             return False
-        return any(gtid <= (received if each.entry is None else each.entry.gtids) for each in path)
+        return any(gtid <= (received if each.entry is None else each.entry.gtids - each.without) for each in path)
     return True
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
+def _other_timeline_reason(contents: Contents, spec: RestoreSpec, stream: ArchivedBinlog) -> Optional[Reason]:
+    """Return a reason if there are restorable backups to choose from, but none of them serves the timeline."""
+    named = [full for full in contents.fulls if not full.problem and spec.backup in ("", full.name)]
+    if not named or any(map(stream.serves, named)):
+        return None
+    if not spec.backup:
+        return Reason(
+            "no_backup",
+            f"there is no full backup from which timeline {stream.timeline} can be restored",
+            {"timeline": stream.timeline},
+            "Download one from the off-site copy, or choose another timeline that mysql-ha backups lists.",
+        )
+    own = stream.lineage.of_backup(named[0])
+    return Reason(
+        "timeline_mismatch",
+        f"{spec.backup} was taken on timeline {own}, and has changes that timeline {stream.timeline} does not have",
+        {"backup": spec.backup, "wanted": stream.timeline, "timeline": own},
+        f"Omit the backup to have one chosen, or set mysql_ha_restore_timeline (module option timeline) to {own}.",
+    )
+
+
 def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[str, RestorableRange]) -> Reason:
     target = spec.target
     if spec.backup and not reaches:

@@ -49,7 +49,9 @@ class Request:
     @property
     def asked(self) -> dict[str, Any]:
         """Return the values that identify this request. They are stored with the copy, to recognize it later."""
+        timeline = {"timeline": self.spec.timeline} if self.spec.timeline else {}
         return {
+            **timeline,
             "directory": self.directory,
             "target": repr(self.spec.target),
             "backup": self.spec.backup,

@@ -15,12 +15,24 @@ from ..backup import background, programs
 from ..errors import HaError
 from .instance import RestoredCopy
 from .plan import RestorePlan
+from .prediction import Prediction
 from .relay_logs import AffectedTable
 from .request import Request, Timeouts
 from .steps import RestoreJob
 from .target import Newest
 
-__all__ = ["Report", "Request", "Timeouts", "find_existing_copy", "plan", "remove_copy", "report", "restore"]
+__all__ = [
+    "Prediction",
+    "Report",
+    "Request",
+    "Timeouts",
+    "find_existing_copy",
+    "plan",
+    "predict",
+    "remove_copy",
+    "report",
+    "restore",
+]
 
 
 def plan(request: Request) -> RestorePlan:
@@ -29,6 +41,15 @@ def plan(request: Request) -> RestorePlan:
     :raises HaError: the restore was refused; all reasons are in the evidence.
     """
     return RestoreJob(request).plan
+
+
+def predict(request: Request) -> Prediction:
+    """Return the plan and the exact GTID set that the restore will reach. Writes nothing.
+
+    :raises HaError: the restore was refused, or a binlog file cannot be read.
+    """
+    with _translate_os_errors(request):
+        return RestoreJob(request).predict()
 
 
 def find_existing_copy(request: Request, *, check_only: bool = False) -> Optional[dict[str, Any]]:

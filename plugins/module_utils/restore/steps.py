@@ -11,9 +11,10 @@ import os
 import shutil
 import tempfile
 import time
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
-from ..backup import manifest, programs
+from ..backup import file_codec, manifest, programs
+from ..backup.coverage import RollForwardFile
 from ..backup.repository import FULL, Repository
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..binlog.files import membership
@@ -23,13 +24,13 @@ from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server.session import Session
-from . import clients, dump, partial_restore, replay, wait_for_archiver
+from . import clients, dump, partial_restore, prediction, replay, wait_for_archiver
 from .backup_files import BackupFiles
 from .instance import LOGIN, RestoredCopy
 from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, decide
 from .relay_logs import RelayLogs, binlog_paths
 from .request import Request
-from .target import Before, Through
+from .target import Before, Through, single_gtids
 
 _MEMORY_SHARE = 4
 _LEAST_MEMORY, _MOST_MEMORY = 128 << 20, 4 << 30
@@ -103,6 +104,17 @@ class RestoreJob:
                 *(each.sentence for each in self._write_relay_logs(parent).tables_affected_by(self._without)),
             ]
 
+    def predict(self) -> prediction.Prediction:
+        """Return the state that ``restore`` will reach. Writes nothing."""
+
+        def read(file: RollForwardFile) -> Iterator[bytes]:
+            for path in binlog_paths(self._repository, [file], self._contents.status):
+                yield from file_codec.read_chunks(path, self._request.key, unfinished=file.entry is None)
+
+        found = prediction.predict(self.plan, self._request.spec.target, read)
+        self._check_binlogs(found.gtids - self.plan.full.gtids, reached=found.reached)
+        return found
+
     def restore(self) -> dict[str, Any]:
         """Restore the copy and leave it running. Return its metadata."""
         only = self._partial_restore_files()
@@ -150,6 +162,7 @@ class RestoreJob:
         metadata = {
             "cluster": self._repository.cluster,
             "backup": full.name,
+            "timeline": self.plan.timeline,
             "gtid_executed": str(full.gtids | relay.gtids),
             "left_out": str(self._without),
             "ends_early": self.plan.ends_early,
@@ -175,9 +188,16 @@ class RestoreJob:
         target = self._request.spec.target
         relay = RelayLogs(os.path.join(parent, "relay"), full.gtids, target, self._without)
         relay.write(binlog_paths(self._repository, files, status), files, self._request.key, self._on_progress)
-        if status is not None and not relay.reached and any(each.entry is None for each in files):
+        self._check_binlogs(relay.gtids, reached=relay.reached)
+        return relay
+
+    def _check_binlogs(self, gtids: GtidSet, *, reached: bool) -> None:
+        """Check the transactions that were read after the backup. ``reached``: reading ended at the target."""
+        full, files, status = self.plan.full, self.plan.files, self._contents.status
+        target = self._request.spec.target
+        if status is not None and not reached and any(each.entry is None for each in files):
             # The binlog still being received has no checksum, and is read only up to its first incomplete event.
-            missing = status.durable - (status.previous or EMPTY) - full.gtids - relay.gtids
+            missing = status.durable - (status.previous or EMPTY) - full.gtids - gtids
             if missing:
                 raise HaError(
                     "stored_damaged",
@@ -185,13 +205,13 @@ class RestoreJob:
                     evidence={"file": status.file, "missing": str(missing)},
                     next_step="Restart the binlog archiver, which fetches the rest again, or choose an earlier target.",
                 )
-        if isinstance(target, (Through, Before)) and not relay.reached:
+        if isinstance(target, (Through, Before)) and not reached:
             raise HaError(
                 "restore_unreachable",
                 f"{target.gtid} is not in the archived binlogs",
                 next_step="Give a point in time instead; mysql-ha backups shows the PITR window.",
             )
-        unknown = self._without - relay.gtids
+        unknown = self._without - gtids
         if unknown:
             raise HaError(
                 "restore_target_unclear",
@@ -199,7 +219,6 @@ class RestoreJob:
                 evidence={"without": str(unknown), "backup": full.name},
                 next_step="Look up their GTIDs with mysql_binlog_stream (state searched), or choose an older backup.",
             )
-        return relay
 
     def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.LoadResult:
         """Load the full backup and leave the server running."""
@@ -223,7 +242,8 @@ class RestoreJob:
         )
         if partial:
             replay.filter_tables(session, request.tables, within=within)
-        replay.skip_transactions(session, request.without, within=within)
+        inherited = (self.plan.skipped & relay.gtids) - self._without
+        replay.skip_transactions(session, (*request.without, *single_gtids(inherited)), within=within)
         replayer = replay.Replay(
             session,
             full.gtids | relay.gtids,

@@ -74,6 +74,10 @@ def expand_gtids(texts: Iterable[str]) -> tuple[Gtid, ...]:
             f"cannot skip {len(found)} transactions: the maximum is {_MAX_SKIPPED}",
             next_step="End the restore before them (option before), or restore less.",
         )
+    return single_gtids(found)
+
+
+def single_gtids(found: GtidSet) -> tuple[Gtid, ...]:
     return tuple(Gtid(uuid, tag, number) for (uuid, tag), (first, last) in found for number in range(first, last + 1))
 
 

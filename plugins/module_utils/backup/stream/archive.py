@@ -14,15 +14,16 @@ import time
 from concurrent import futures
 from typing import Iterator, Optional, Union
 
-from ... import durable_file
+from ... import durable_file, fault_points
 from ...binlog.events import GtidEvent
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 from .. import file_codec, index, index_file
 from ..file_codec import PLAIN, FileCodec
-from ..index import RESET, Closed, Entry, Epoch
+from ..index import Closed, Entry, Epoch, Timeline
 from ..names import binlog_sort_key
 from ..repository import Repository, make_directory
+from .admission import Admission
 from .partial_binlog import ENDING, PartialBinlog
 from .plan import ArchivePosition, NewEpoch, Resume
 
@@ -46,6 +47,9 @@ class Archive:
         self._part: Optional[PartialBinlog] = None
         self._epoch: Optional[Epoch] = None
         self._last: Optional[Closed] = None
+        self._ended = False
+        """Whether the newest epoch belongs to a replaced timeline."""
+        self._admission = Admission()
         self._finisher: Optional[futures.ThreadPoolExecutor] = None
         self._finishing: list[futures.Future[None]] = []
         self.durable = EMPTY
@@ -61,18 +65,15 @@ class Archive:
         self._recover()
 
     def _apply_entry(self, entry: Entry) -> None:
+        self.durable = index.executed_after(self.durable, entry)
+        self._admission = self._admission.after(entry)
         if isinstance(entry, Epoch):
-            self._epoch, self._last = entry, None
-            if entry.reason == RESET:
-                # After a reset, the source reuses GTIDs of transactions that are already archived.
-                self.durable = EMPTY
-            # No server can supply the missing transactions, so never ask for them again. The GTIDs of an old primary's
-            # unacknowledged transactions may be reused.
-            self.durable = (self.durable - entry.alone) | entry.missing
+            self._epoch, self._last, self._ended = entry, None, False
         elif isinstance(entry, Closed):
             self._last = entry
-            self.durable |= entry.previous | entry.gtids
             self.durable_at = entry.last or self.durable_at
+        elif isinstance(entry, Timeline):
+            self._ended, self.durable_at = True, int(entry.restored_to * 1e6)
 
     def _recover(self) -> None:
         """Reopen the files that were not closed. All but the newest are complete."""
@@ -81,6 +82,10 @@ class Archive:
         directory, last = self._directory(), self._last
         with _writing(directory):
             names = {name.partition(ENDING)[0] for name in os.listdir(directory) if ENDING in name}
+        if self._ended:
+            # The timeline's entry was written after, or together with, those of all files.
+            self._remove_partial_files()
+            return
         for number, file in enumerate(sorted(names, key=binlog_sort_key), 1):
             part = self._open(file)
             if last is not None and last.file == file:
@@ -91,6 +96,13 @@ class Archive:
                     os.unlink(part.path)
             elif number < len(names):
                 self.end()
+
+    def _remove_partial_files(self) -> None:
+        directory = self._directory()
+        with _writing(directory):
+            for name in os.listdir(directory):
+                if self._last is not None and name.startswith(self._last.file + ENDING):
+                    os.unlink(os.path.join(directory, name))
 
     def _open(self, file: str) -> PartialBinlog:
         directory = self._directory()
@@ -124,13 +136,18 @@ class Archive:
 
     @property
     def epoch(self) -> str:
-        return self._epoch.name if self._epoch else ""
+        return self._epoch.name if self._epoch and not self._ended else ""
+
+    @property
+    def admission(self) -> Admission:
+        """Return the rules for a source of the current timeline."""
+        return self._admission.having(self.durable)
 
     @property
     def known(self) -> ArchivePosition:
         """Return the archiver's current position."""
-        if self._epoch is None:
-            return ArchivePosition()
+        if self._epoch is None or self._ended:
+            return ArchivePosition(had=self.durable)
         if self._part is not None:
             part = self._part
             return ArchivePosition(
@@ -174,8 +191,33 @@ class Archive:
         self._apply_entry(epoch)
         return 4
 
-    def _write(self, entry: Entry) -> None:
-        index_file.append(self._repository, [entry])
+    def _write(self, *entries: Entry) -> None:
+        index_file.append(self._repository, entries)
+
+    def begin_timeline(self, timeline: Timeline) -> None:
+        """Finish the open file and start a timeline.
+
+        Both entries are appended at once, and the partial file is deleted last: its source may be gone, and must be
+        able to continue it if the timeline does not start.
+
+        :raises HaError: ``archive_unwritable``, ``index_unwritable``.
+        """
+        self.wait_for_finalized()
+        part, self._part = self._part, None
+        if part is not None and part.contents.previous is not None:
+            self._last = self._close(part)
+            self._finalize(part.path, self._last, self._directory(), timeline)
+        else:
+            if part is not None:
+                part.close()
+                with _writing(part.path):
+                    os.unlink(part.path)
+            self._write(timeline)
+        self._apply_entry(timeline)
+
+    def wait_for_finalized(self) -> None:
+        """Wait until every closed file is in the index. :raises HaError: as ``_finalize``."""
+        self._collect_finalized(wait=True)
 
     # --- the copier's sink -------------------------------------------------------------------------------------------
     def begin(self, file: str) -> int:
@@ -234,17 +276,10 @@ class Archive:
         part, self._part = self._part, None
         if part is None:
             return
-        self._sync(part)
-        with _writing(part.path):
-            digest = part.digest()
-            part.close()
-        found, stored_as = part.contents, part.file + file_codec.name_suffixes(self._codec)
-        summary = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
-        closed = Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *summary)
-        self._last = closed
-        if stored_as == part.file and part.path.endswith(ENDING):
+        self._last = closed = self._close(part)
+        if closed.stored == part.file and part.path.endswith(ENDING):
             with _writing(part.path):
-                _publish(part.path, os.path.join(self._directory(), stored_as))
+                _publish(part.path, os.path.join(self._directory(), closed.stored))
             self._write(closed)
             return
         # Compression and encryption are slow, so they run without blocking the archiver.
@@ -252,8 +287,18 @@ class Archive:
             self._finisher = futures.ThreadPoolExecutor(1, "finisher")
         self._finishing.append(self._finisher.submit(self._finalize, part.path, closed, self._directory()))
 
-    def _finalize(self, path: str, closed: Closed, directory: str) -> None:
-        """Compress and encrypt a finished file. Runs in a separate thread, one file at a time."""
+    def _close(self, part: PartialBinlog) -> Closed:
+        """Sync and close a partial file, and return its index entry."""
+        self._sync(part)
+        with _writing(part.path):
+            digest = part.digest()
+            part.close()
+        found, stored_as = part.contents, part.file + file_codec.name_suffixes(self._codec)
+        summary = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
+        return Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *summary)
+
+    def _finalize(self, path: str, closed: Closed, directory: str, *following: Entry) -> None:
+        """Compress and encrypt a finished file, one at a time. ``following`` is appended together with its entry."""
         final = os.path.join(directory, closed.stored)
         with _writing(final):
             with contextlib.suppress(FileNotFoundError):
@@ -275,7 +320,9 @@ class Archive:
                     next_step="Check the backup host's disk and memory.",
                 )
             _publish(f"{final}.new", final)
-            self._write(dataclasses.replace(closed, stored_sha256=writer.stored_sha256))
+            fault_points.reach("archive:published")
+            self._write(dataclasses.replace(closed, stored_sha256=writer.stored_sha256), *following)
+            fault_points.reach("archive:indexed")
             os.unlink(path)
 
     def _collect_finalized(self, *, wait: bool) -> None:

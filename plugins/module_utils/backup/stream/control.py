@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping
 from ...errors import HaError
 from ..repository import Repository
 from .archive import STATUS
-from .run import STOPPED, STREAMING
+from .status import STOPPED, STREAMING
 
 _MAX_STATUS_AGE = 5.0
 """Seconds after which a status counts as stale."""

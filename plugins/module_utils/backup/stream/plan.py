@@ -43,7 +43,7 @@ class Source:
 class ArchivePosition:
     """The archiver's position.
 
-    :param server_uuid: the source of the newest epoch; empty if there is none yet.
+    :param server_uuid: the source of the newest epoch; empty if the timeline has none yet.
     :param file: the current or last file. ``size`` bytes of it are archived, and its last transaction starts at
         ``begins``. ``closed``: the source has closed it.
     :param had: every transaction that was received or precedes the first file.
@@ -109,7 +109,7 @@ def decide(
 
 
 def _decide(known: ArchivePosition, source: Source, previous: Callable[[str], GtidSet], diverged: bool) -> Decision:
-    if not known.server_uuid:
+    if not known.server_uuid and not known.had:
         # Restoring an earlier time would need a full backup from that time, and there is none.
         return NewEpoch(START, source.files[-1].name)
     same = source.server_uuid == known.server_uuid
@@ -136,7 +136,7 @@ def _decide(known: ArchivePosition, source: Source, previous: Callable[[str], Gt
     newest = source.files[number].name
     if same and binlog_sort_key(newest) > binlog_sort_key(known.file):
         return Resume(_next_file(source.files, known.file) or newest, BEGINNING)
-    return NewEpoch(RESET if same else FAILOVER, newest, alone=alone)
+    return NewEpoch(RESET if same else FAILOVER if known.server_uuid else START, newest, alone=alone)
 
 
 def _next_file(files: Sequence[LogFile], name: str) -> str:

@@ -8,25 +8,23 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import os
 import socket
 import threading
 import time
 from typing import Callable, Optional, Sequence, Union
 
-from ... import atomic_json
 from ...errors import HaError
 from ...refusal import Refusal
 from ...server.session import StatementFailed
 from ...server.state import Member
 from ..file_codec import PLAIN, FileCodec
 from ..repository import STREAM, Repository
-from . import plan
-from .archive import STATUS, Archive, unwritable
+from . import plan, status
+from .admission import Admission
+from .archive import Archive, unwritable
 from .copier import Copier
-from .source import Connect, PacketReader, find_primary
-
-STREAMING, CONNECTING, STOPPED, FAILED = "streaming", "connecting", "stopped", "failed"
+from .source import Connect, Connection, PacketReader, find_primary, foreign_source
+from .status import CONNECTING, STOPPED, STREAMING
 
 SYNC_EVERY = 0.15
 """Seconds from the first unsynced byte to the next sync."""
@@ -37,7 +35,14 @@ _PAUSES = (0.1, 0.2, 0.5, 1.0, 2.0, 5.0)
 _MAX_DOUBLINGS = 4
 """How many times the read timeout is doubled at most."""
 _ARCHIVE_INTACT = frozenset(
-    {"connection_lost", "primary_unknown", "pymysql_missing", "backup_program_missing", "backup_program_unfit"}
+    {
+        "connection_lost",
+        "primary_unknown",
+        "timeline_foreign",
+        "pymysql_missing",
+        "backup_program_missing",
+        "backup_program_unfit",
+    }
 )
 """These errors leave the archive intact. After any other, it is reopened and scanned."""
 _GRANT = "Run the playbook lossless.mysql_ha.site, or grant the account REPLICATION SLAVE and REPLICATION CLIENT."
@@ -45,30 +50,6 @@ _BUFFER = 1 << 21
 _WRITE_AT = 1 << 19
 
 Log = Callable[[str], None]
-
-
-@dataclasses.dataclass(frozen=True)
-class Status:
-    """The content of ``status.json``, written about once a second.
-
-    :param durable_at: commit time of the last transaction on disk, in microseconds since the epoch.
-    :param lag_s: the age of that commit; 0 if the source is idle; None while not streaming.
-    :param previous: the Previous_gtids of the current file; None if not known yet.
-    """
-
-    at: float
-    state: str
-    source: str = ""
-    server_uuid: str = ""
-    epoch: str = ""
-    file: str = ""
-    position: int = 0
-    durable: str = ""
-    durable_at: int = 0
-    lag_s: Optional[float] = None
-    message: str = ""
-    previous: Optional[str] = None
-    engine: str = ""
 
 
 class BinlogArchiver:
@@ -93,6 +74,8 @@ class BinlogArchiver:
         self._stop = threading.Event()
         self._reconnect = threading.Event()
         self._source: Optional[Member] = None
+        self._admission = Admission()
+        self._complete_at = 0.0
         self._status_written_at = 0.0
         self._last_message = ""
         self._status_failing = False
@@ -142,18 +125,20 @@ class BinlogArchiver:
         while not self._stop.wait(_PRIMARY_CHECK_INTERVAL):
             current = self._source
             with contextlib.suppress(HaError):
-                if current is not None and find_primary(self._members, self._connect, current.name) != current:
+                if current and find_primary(self._members, self._connect, current.name, self._admission) != current:
                     self._reconnect.set()
 
     # --- one connection ----------------------------------------------------------------------------------------------
     def _stream_once(self, archive: Archive, diverged: bool, failures: int) -> None:
         self._reconnect.clear()
-        member = find_primary(self._members, self._connect)
+        member = self._choose_source(archive)
         connection = self._connect(member)
         try:
             source = connection.source()
-            has_key = self._codec.key is not None
-            decision = plan.decide(archive.known, source, connection.previous, diverged=diverged, has_key=has_key)
+            objection = archive.admission.objection(member.name, source.server_uuid, source.executed)
+            if objection:
+                raise foreign_source(objection)
+            decision = self._decide(archive, source, connection, diverged)
             if isinstance(decision, Refusal):
                 raise decision.as_error()
             if isinstance(decision, plan.Wait):
@@ -163,7 +148,7 @@ class BinlogArchiver:
             reader = connection.stream(decision.file, position, lambda: archive.has)
         finally:
             connection.close()
-        self._source = member
+        self._source, self._admission = member, archive.admission
         copier = Copier(archive)
         try:
             self._receive(reader, copier, archive, connection.silence, 2 ** min(failures, _MAX_DOUBLINGS))
@@ -172,6 +157,17 @@ class BinlogArchiver:
             reader.close()
             copier.flush()
             archive.pause(whole=copier.between_events)
+
+    def _choose_source(self, archive: Archive) -> Member:
+        return find_primary(self._members, self._connect, admission=archive.admission)
+
+    def _decide(self, archive: Archive, source: plan.Source, connection: Connection, diverged: bool) -> plan.Decision:
+        has_key = self._codec.key is not None
+        return plan.decide(archive.known, source, connection.previous, diverged=diverged, has_key=has_key)
+
+    def _after_sync(self, archive: Archive, copier: Copier) -> None:
+        if time.monotonic() - self._status_written_at >= _STATUS_INTERVAL:
+            self._write_status(archive, STREAMING, idle=copier.idle)
 
     def _log_decision(self, name: str, decision: Union[plan.Resume, plan.NewEpoch]) -> None:
         if isinstance(decision, plan.Resume):
@@ -229,8 +225,7 @@ class BinlogArchiver:
                 copier.flush()
                 archive.sync()
                 dirty_since = 0.0
-                if now - self._status_written_at >= _STATUS_INTERVAL:
-                    self._write_status(archive, STREAMING, idle=copier.idle)
+                self._after_sync(archive, copier)
 
     # --- logging and status ------------------------------------------------------------------------------------------
     def _log_once(self, text: str) -> None:
@@ -240,33 +235,22 @@ class BinlogArchiver:
             self._log(text)
 
     def _write_status(self, archive: Archive, state: str, *, idle: bool = False, message: str = "") -> None:
-        now, known = time.time(), archive.known
         self._status_written_at = time.monotonic()
-        lag = None if state != STREAMING else 0.0 if idle else max(now - archive.durable_at / 1e6, 0.0)
-        status = Status(
-            now,
-            state,
-            self._source.name if self._source else "",
-            known.server_uuid,
-            archive.epoch,
-            known.file,
-            known.size,
-            str(archive.durable),
-            archive.durable_at,
-            lag,
-            message,
-            None if archive.held_before is None else str(archive.held_before),
-            self._engine,
-        )
-        path = os.path.join(self._repository.stream, STATUS)
-        # Other processes read the status, but it is worthless after a crash, so it is not synced.
+        found = status.of(archive, state, complete_at=self._complete_at)
+        if idle:
+            self._complete_at = found.at
+        lag = None if state != STREAMING else 0.0 if idle else max(found.at - archive.durable_at / 1e6, 0.0)
+        source = self._source.name if self._source else ""
         try:
-            atomic_json.write(path, dataclasses.asdict(status), temporary=f"{path}.new", mode=0o666)
+            status.write(
+                self._repository,
+                dataclasses.replace(found, source=source, lag_s=lag, message=message, engine=self._engine),
+            )
             self._status_failing = False
         except OSError as error:
             # The binlog may still fit on the disk, and it has priority. Readers see a stale status.
             if not self._status_failing:
-                self._log(str(unwritable(path, error)))
+                self._log(str(unwritable(status.path_of(self._repository), error)))
             self._status_failing = True
 
 

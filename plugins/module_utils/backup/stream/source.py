@@ -9,7 +9,7 @@ from __future__ import annotations
 import abc
 import dataclasses
 import functools
-from typing import Any, Callable, Mapping, Optional, Protocol, Sequence
+from typing import Any, Callable, Mapping, Optional, Protocol, Sequence, Union
 
 from ...errors import HaError
 from ...gtid import GtidSet
@@ -18,6 +18,7 @@ from ...server.pool import in_parallel
 from ...server.read import IN_QUORUM
 from ...server.session import ConnectFailed, Row, StatementFailed
 from ...server.state import LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED, Member
+from .admission import NEXT_STEP, Admission
 from .plan import LogFile, Source
 
 WITHIN = 5.0
@@ -57,20 +58,26 @@ Connect = Callable[[Member], "Connection"]
 """Raises ``ConnectFailed``, or another ``HaError`` if this host lacks something."""
 
 
-def find_primary(members: Sequence[Member], connect: Connect, current: str = "") -> Member:
+def find_primary(
+    members: Sequence[Member], connect: Connect, current: str = "", admission: Optional[Admission] = None
+) -> Member:
     """Return the primary: the one a group elected, or the newest membership record names, or the only writable server.
 
     :param current: preferred if a group has several primaries.
-    :raises HaError: ``primary_unknown``: there is no single primary, or it is unreachable; and the errors of
-        ``connect`` about this host.
+    :param admission: servers that it rejects are ignored, and so are their membership records.
+    :raises HaError: ``primary_unknown``: there is no single primary, or it is unreachable; ``timeline_foreign``: the
+        same, and a server is not on the current timeline; and the errors of ``connect`` about this host.
     """
     roles: dict[str, _Role] = {}
     unreachable: list[str] = []
+    rejected: list[str] = []
     next_step = "No action is needed on this host: archiving resumes when a primary is reachable."
-    probes = {member.name: functools.partial(_read_role, member, connect) for member in members}
+    probes = {member.name: functools.partial(_read_role, member, connect, admission) for member in members}
     for name, outcome in in_parallel(probes, within=WITHIN).items():
         if isinstance(outcome, _Role):
             roles[name] = outcome
+        elif isinstance(outcome, str):
+            rejected.append(outcome)
         elif outcome is None or isinstance(outcome, (ConnectFailed, StatementFailed)):
             unreachable.append(outcome.message if outcome else f"{name}: no response within {WITHIN:g} s")
             if isinstance(outcome, ConnectFailed) and outcome.kind in _NEEDS_OPERATOR:
@@ -78,6 +85,8 @@ def find_primary(members: Sequence[Member], connect: Connect, current: str = "")
         else:
             raise outcome
     primaries = _primaries(roles, current)
+    if rejected and not primaries:
+        raise foreign_source("; ".join(["no primary of the current timeline is reachable", *rejected, *unreachable]))
     if len(primaries) != 1:
         listed = ", ".join(sorted(primaries)) or "none"
         raise HaError(
@@ -103,11 +112,19 @@ def _primaries(roles: Mapping[str, _Role], current: str) -> list[str]:
     return [name for name, each in others.items() if each.writable]
 
 
-def _read_role(member: Member, connect: Connect) -> _Role:
-    """:raises HaError:"""
+def foreign_source(why: str) -> HaError:
+    return HaError("timeline_foreign", why, next_step=NEXT_STEP)
+
+
+def _read_role(member: Member, connect: Connect, admission: Optional[Admission]) -> Union[_Role, str]:
+    """Return a server's role, or why it is not on the current timeline.
+
+    :raises HaError:
+    """
     connection = connect(member)
     try:
-        return connection.role()
+        objection = connection.objection(admission) if admission and admission.timeline > 1 else ""
+        return objection or connection.role()
     finally:
         connection.close()
 
@@ -160,6 +177,14 @@ class Connection(abc.ABC):
             in_group=bool(group),
             in_quorum=bool(int(group.get("in_quorum", 0))),
         )
+
+    def objection(self, admission: Admission) -> str:
+        """Return why this server is not on the current timeline; empty if it is.
+
+        :raises HaError: a statement failed.
+        """
+        facts = self._session.one(_FACTS, within=WITHIN)
+        return admission.objection(self.member.name, str(facts["uuid"]), GtidSet.parse(str(facts["executed"])))
 
     def _group(self) -> Row:
         """Read the group state; empty without a group, or if the account may not see it."""

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Write ``status.json``, the archiver's report for other processes."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import time
+from typing import Optional
+
+from ... import atomic_json
+from ..repository import Repository
+from .archive import STATUS, Archive
+
+STREAMING, CONNECTING, STOPPED, FAILED = "streaming", "connecting", "stopped", "failed"
+
+
+@dataclasses.dataclass(frozen=True)
+class Status:
+    """The content of ``status.json``, written about once a second.
+
+    :param durable_at: commit time of the last transaction on disk, in microseconds since the epoch.
+    :param lag_s: the age of that commit; 0 if the source is idle; None while not streaming.
+    :param previous: the Previous_gtids of the current file; None if not known yet.
+    :param complete_at: the last Unix time at which the source had nothing more to send; 0 if unknown.
+    """
+
+    at: float
+    state: str
+    source: str = ""
+    server_uuid: str = ""
+    epoch: str = ""
+    file: str = ""
+    position: int = 0
+    durable: str = ""
+    durable_at: int = 0
+    lag_s: Optional[float] = None
+    message: str = ""
+    previous: Optional[str] = None
+    engine: str = ""
+    complete_at: float = 0.0
+
+
+def of(archive: Archive, state: str, *, complete_at: float) -> Status:
+    """Return the status of an archive, without the fields about the connection."""
+    known = archive.known
+    return Status(
+        time.time(),
+        state,
+        server_uuid=known.server_uuid,
+        epoch=archive.epoch,
+        file=known.file,
+        position=known.size,
+        durable=str(archive.durable),
+        durable_at=archive.durable_at,
+        previous=None if archive.held_before is None else str(archive.held_before),
+        complete_at=complete_at,
+    )
+
+
+def path_of(repository: Repository) -> str:
+    return os.path.join(repository.stream, STATUS)
+
+
+def write(repository: Repository, status: Status) -> None:
+    """Replace the status. It is worthless after a crash, so it is not synced.
+
+    :raises OSError:
+    """
+    path = path_of(repository)
+    atomic_json.write(path, dataclasses.asdict(status), temporary=f"{path}.new", mode=0o666)
