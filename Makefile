@@ -39,9 +39,9 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 # These convert the lab to an InnoDB Cluster and do not convert it back.
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members multi_primary_conflict router_restart
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time total_loss total_loss_offsite rollback staging_copy alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
 # These need a manager, as the playbook drills do.
-MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade $(ROUTED_DRILLS)
+MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade total_loss total_loss_offsite rollback staging_copy $(ROUTED_DRILLS)
 # Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
 MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
@@ -92,7 +92,7 @@ demo: lab-up ## deploy a cluster with a manager, crash the primary under load, f
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up)) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or a fault matrix scenario
+drill: $(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or a fault matrix scenario
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else

@@ -27,6 +27,7 @@ from benchmarks import (
     power_cut,
     price_of_safety,
     restore,
+    restore_cluster,
     rewind,
     session,
     topology_info,
@@ -86,6 +87,9 @@ BENCHMARKS: Mapping[str, Entry] = {
     backup_full.NAME: Entry(backup_full.run, "full backups versus plain CLONE and plain mydumper", 3),
     backup_stream.NAME: Entry(backup_stream.run, "binlog archiver: lag, CPU time, memory", 3),
     restore.NAME: Entry(restore.run, "restores: replay versus mysqlbinlog, search, verification, single table", 3),
+    restore_cluster.NAME: Entry(
+        restore_cluster.run, "from wiped hosts to the first write, versus point_in_time plus site, at two sizes", 1
+    ),
     clone.NAME: Entry(clone.run, "mysql_clone versus a plain CLONE statement, in pairs", 5),
     consistency.NAME: Entry(consistency.run, "consistency check versus plain checksums and pt-table-checksum", 5),
     rewind.NAME: Entry(rewind.run, "time from the old primary's start to a verified rewind, at three data sizes", 2),

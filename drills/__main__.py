@@ -17,6 +17,7 @@ from drills.balancer.cases import CASES as BALANCER_CASES
 from drills.balancer.cases import MUTANTS as BALANCER_MUTANTS
 from drills.comeback import run as comeback
 from drills.comeback.rewind import COMMITS
+from drills.disaster import run as disaster
 from drills.errors import DrillError
 from drills.group import run as group
 from drills.large import MEGABYTES
@@ -99,6 +100,13 @@ def parser() -> argparse.ArgumentParser:
         backup_parser.add_argument(
             "--mutant", choices=list(backup_drill.mutants), default="", help="inject a defect: the drill must fail"
         )
+    for name, (description, rounds) in disaster.DRILLS.items():
+        disaster_parser = commands.add_parser(name, help=description)
+        disaster_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: first of {', '.join(rounds)}")
+        disaster_parser.add_argument("--seed", type=int, help="default: random, printed")
+        disaster_parser.add_argument(
+            "--mutant", choices=disaster.mutants_of(name), default="", help="inject a defect: the drill must fail"
+        )
     for name, (description, events) in unattended.DRILLS.items():
         if name in unattended.ALONE:
             commands.add_parser(name, help=events[name].description)
@@ -166,6 +174,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         unknown = [name for name in options.cases if name not in backup.DRILLS[options.command].cases]
         if unknown:
             top.error(f"unknown case {', '.join(unknown)}")
+    if options.command in disaster.DRILLS:
+        unknown = [name for name in options.cases if name not in disaster.DRILLS[options.command].cases]
+        if unknown:
+            top.error(f"unknown case {', '.join(unknown)}")
     if options.command in group.DRILLS:
         unknown = [name for name in options.cases if name not in group.DRILLS[options.command][1]]
         if unknown:
@@ -191,6 +203,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return two_phase.run(Hosts(), options.rounds, seed, round_seed=options.round_seed, mutant=options.mutant)
         if options.command in group.DRILLS:
             return group.run(options.command, options.cases, options.mutant)
+        if options.command in disaster.DRILLS:
+            return disaster.run(options.command, options.cases, seed, options.mutant)
         cluster = Cluster.open()
         if options.command == read_replicas.NAME:
             return read_replicas.run(cluster, options.mutant)

@@ -54,11 +54,12 @@ class Recipe:
     image: str
     where: Addresses
     public_key: str
+    spare: bool = False
 
 
 def names(client: DockerClient, config: Config) -> list[str]:
-    """Return the requested hosts plus the existing ones; a lab only grows until `down`."""
-    existing = {container.labels[labels.HOST] for container in containers(client, config)}
+    """Return the requested hosts plus the existing ones; a lab only grows until `down`. Spare hosts are left out."""
+    existing = {each.labels[labels.HOST] for each in containers(client, config) if labels.SPARE not in each.labels}
     return sorted(existing | set(config.host_names), key=lambda name: (not name.startswith("db"), name))
 
 
@@ -136,7 +137,7 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
         if host.startswith("db"):
             disks.ensure(client, config, host)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
-        list(pool.map(lambda host: _up_one(config, host, recipe), hosts))
+        list(pool.map(lambda host: start_host(config, host, recipe), hosts))
     write_inventory(where, hosts)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
         list(pool.map(lambda host: wait_ready(client, config, host, where), hosts))
@@ -165,7 +166,8 @@ def _expect_routes(source: Container, where: Addresses, host: str) -> None:
     )
 
 
-def _up_one(config: Config, host: str, recipe: Recipe) -> None:
+def start_host(config: Config, host: str, recipe: Recipe) -> None:
+    """Start a host, and create it first if it does not exist."""
     client = recipe.client
     try:
         target = client.containers.get(config.container(host))
@@ -190,7 +192,7 @@ def _up_one(config: Config, host: str, recipe: Recipe) -> None:
 def _create(config: Config, host: str, recipe: Recipe) -> Container:
     client, where = recipe.client, recipe.where
     binds = []
-    if host.startswith("db"):
+    if host.startswith("db") and not recipe.spare:
         binds.append(f"{disks.ensure(client, config, host)}:/var/lib/mysql")
     if host.startswith(_WITH_MYSQL):
         binds += installation.binds(config)
@@ -208,7 +210,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
         name=config.container(host),
         hostname=host,
         environment={"LAB_CONTAINER": config.container(host), "container": "docker"},
-        labels=labels.labels(config, host),
+        labels=labels.labels(config, host) | ({labels.SPARE: "yes"} if recipe.spare else {}),
         stop_signal="SIGRTMIN+3",
         host_config=client.api.create_host_config(
             binds=binds,

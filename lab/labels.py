@@ -8,6 +8,7 @@ NAME = "lossless.mysql_ha.lab"
 CHECKOUT = "lossless.mysql_ha.checkout"
 HOST = "lossless.mysql_ha.host"
 LAYOUT = "lossless.mysql_ha.layout"
+SPARE = "lossless.mysql_ha.spare"
 
 
 def labels(config: Config, host: str | None = None) -> dict[str, str]:

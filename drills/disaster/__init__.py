@@ -1,0 +1,1 @@
+"""Drills of the playbook ``restore_cluster``."""
