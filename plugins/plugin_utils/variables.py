@@ -174,6 +174,8 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_backup_hosts": Variable(values.joined, "mysql_backup"),
     "mysql_ha_backup_directory": Variable(values.absolute, f"{_STATE}-backup"),
     "mysql_ha_backup_token": Variable(values.exact, secret=True),
+    "mysql_ha_backup_key": Variable(values.exact, secret=True),
+    "mysql_ha_backup_old_keys": Variable(values.list_of(values.exact), [], secret=True),
     "mysql_ha_restore_state": Variable(values.one_of("present", "absent"), "present"),
     "mysql_ha_restore_into": Variable(values.absolute, f"{_STATE}-restored/copy"),
     "mysql_ha_restore_table": Variable(values.text),

@@ -9,13 +9,11 @@ by AES-256-GCM frames::
 
 Each file has its own key, derived from the repository key and the header. The nonce is the frame's number and a flag
 for the last frame. So a frame that was changed, dropped, moved or taken from another file is detected, and so is a
-truncated file.
+truncated file. The full specification is in docs/backup-encryption.md.
 """
 
 from __future__ import annotations
 
-import base64
-import binascii
 import contextlib
 import dataclasses
 import hashlib
@@ -26,8 +24,8 @@ import zlib
 from typing import BinaryIO, Iterator, Optional, Union
 
 from ..binlog import zstd
-from ..config_file import read_private
 from ..errors import HaError
+from .keyring import find_key, key_id, key_not_available, read_key
 
 try:
     from cryptography.exceptions import InvalidTag
@@ -37,9 +35,21 @@ except ImportError:
 else:
     HAS_CRYPTOGRAPHY = True
 
+__all__ = [
+    "ENC",
+    "FRAME",
+    "PLAIN",
+    "ZST",
+    "FileCodec",
+    "Writer",
+    "key_id_of",
+    "name_suffixes",
+    "read_chunks",
+    "read_key",
+]
+
 FRAME = 1 << 20
 """Maximum uncompressed size of a frame in bytes."""
-KEY_SIZE = 32
 ZST, ENC = ".zst", ".enc"
 
 _MAGIC = b"LMHAENC1"
@@ -71,30 +81,14 @@ def name_suffixes(codec: FileCodec) -> str:
     return (ZST if codec.compress else "") + (ENC if codec.key is not None else "")
 
 
-def read_key(path: str) -> bytes:
-    """Read a key from a private file: 32 random bytes in base64.
+def key_id_of(path: str) -> str:
+    """Return the ID of the key that a file is encrypted with; empty if it has no valid header.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``stored_key_invalid``.
+    :raises OSError:
     """
-    hint = f"Create a key: (umask 077; openssl rand -base64 32 > {path}). Keep a copy separate from the backups."
-    text = read_private(path, hint)
-    try:
-        key = base64.b64decode("".join(text.split()), validate=True)
-    except (binascii.Error, ValueError):
-        key = b""
-    if len(key) != KEY_SIZE:
-        raise HaError(
-            "stored_key_invalid",
-            f"{path} does not contain {KEY_SIZE} bytes in base64",
-            evidence={"path": path},
-            next_step=hint,
-        )
-    return key
-
-
-def key_id(key: bytes) -> str:
-    """Return the key's ID, which reveals nothing about the key. It is in the header of every encrypted file."""
-    return hmac.new(key, b"lossless.mysql_ha key id", hashlib.sha256).digest()[:8].hex()
+    with open(path, "rb", buffering=0) as file:
+        fields = _parse_header(file.read(_HEADER.size))
+    return fields[1] if fields else ""
 
 
 class Writer:
@@ -200,23 +194,16 @@ class Writer:
 def read_chunks(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) -> Iterator[bytes]:
     """Yield a file's original content in chunks of up to 1 MiB. The suffixes of its name determine the format.
 
-    :param key: the key for encrypted files.
+    :param key: the key for encrypted files. One from ``read_key`` also gives access to the old keys.
     :param unfinished: its writer may have crashed: stop without an error before the first incomplete frame.
     :raises HaError: ``stored_damaged`` with file and offset, ``stored_key_wrong``, ``stored_key_missing``,
-        ``stored_unreadable``, ``zstd_missing``, ``cryptography_missing``.
+        ``stored_unreadable``, ``zstd_missing``, ``cryptography_missing``; for an old key, as ``read_key``.
     """
     encrypted = path.endswith(ENC)
     _require(path.endswith(ZST), encrypted=encrypted)
-    if encrypted and key is None:
-        raise HaError(
-            "stored_key_missing",
-            f"{path} is encrypted, and no key was given",
-            evidence={"file": path},
-            next_step="Set key_file to the key that the backups are encrypted with.",
-        )
     try:
         with open(path, "rb", buffering=FRAME) as file:
-            if encrypted and key is not None:
+            if encrypted:
                 yield from _decrypted(file, key, unfinished)
             elif path.endswith(ZST):
                 yield from _decompressed(file, unfinished)
@@ -258,20 +245,23 @@ class _Cipher:
         return self._number.to_bytes(11, "big") + (b"\1" if last else b"\0")
 
 
-def _decrypted(file: BinaryIO, key: bytes, unfinished: bool) -> Iterator[bytes]:
+def _parse_header(header: bytes) -> Optional[tuple[int, str]]:
+    """Return the flags and the key ID; None if the header is incomplete or damaged."""
+    magic, flags, identifier, _salt, crc = _HEADER.unpack(header.ljust(_HEADER.size, b"\0"))
+    return (flags, identifier.hex()) if magic == _MAGIC and crc == zlib.crc32(header[:-4]) else None
+
+
+def _decrypted(file: BinaryIO, given: Optional[bytes], unfinished: bool) -> Iterator[bytes]:
     header = file.read(_HEADER.size)
-    magic, flags, name, _salt, crc = _HEADER.unpack(header.ljust(_HEADER.size, b"\0"))
-    if magic != _MAGIC or crc != zlib.crc32(header[:-4]):
+    fields = _parse_header(header)
+    if fields is None:
         if unfinished:
             return
         raise _damaged(file, 0, "the header is damaged")
-    if name.hex() != key_id(key):
-        raise HaError(
-            "stored_key_wrong",
-            f"{file.name} was encrypted with key {name.hex()}, but key {key_id(key)} was given",
-            evidence={"file": file.name, "key": name.hex(), "given": key_id(key)},
-            next_step="Set key_file to the key that was in use when the file was written.",
-        )
+    flags, identifier = fields
+    key = None if given is None else find_key(given, identifier)
+    if key is None:
+        raise key_not_available(file.name, [identifier], given)
     _require(bool(flags & _COMPRESSED), encrypted=True)
     cipher, last = _Cipher(key, header), False
     while not last:

@@ -16,9 +16,17 @@
         msg: "{{ inventory_hostname }} is not a backup host yet: the backup users, services and timers would be created."
       when: ansible_check_mode and __backup_users_made is changed
 
+    - name: Install the encryption keys
+      ansible.builtin.include_tasks: key.yml
+      when: not (ansible_check_mode and __backup_users_made is changed)
+
     - name: Configure off-site copies, and download the repository if requested
       ansible.builtin.include_tasks: offsite.yml
       when: backup_offsite_remote != '' and not (ansible_check_mode and __backup_users_made is changed)
+
+    - name: Check the encryption keys against the downloaded repository
+      ansible.builtin.include_tasks: key.yml
+      when: backup_offsite_remote != '' and backup_offsite_bring_back != '' and not ansible_check_mode
 
     - name: Configure the services and timers
       ansible.builtin.include_tasks: service.yml

@@ -82,19 +82,3 @@
     loop_var: __backup_item
   changed_when: false
   check_mode: false
-
-- name: Preflight | Look for the encryption key
-  ansible.builtin.stat:
-    path: "{{ backup_key_file }}"
-    get_checksum: false
-  register: __backup_key
-  when: backup_key_file != ''
-
-- name: Preflight | Require the encryption key
-  ansible.builtin.assert:
-    that: __backup_key.stat.exists
-    fail_msg: >-
-      The key file {{ backup_key_file }} does not exist on {{ inventory_hostname }}. Create it with (umask 077; openssl
-      rand -base64 32 > {{ backup_key_file }}) and keep a copy apart from the backups. Nothing was changed.
-    quiet: true
-  when: backup_key_file != ''

@@ -85,6 +85,8 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_backup_hosts": "backup1",
     "mysql_ha_backup_directory": "/srv/backup",
     "mysql_ha_backup_token": "0123456789abcdef",
+    "mysql_ha_backup_key": "a2V5",
+    "mysql_ha_backup_old_keys": ["b2xk", "b2xkZXI="],
     "mysql_ha_innodb_cluster": True,
     "mysql_ha_group_mode": "multi_primary",
     "mysql_ha_migrate": True,

@@ -11,6 +11,7 @@ import hashlib
 import os
 from typing import Iterator, Optional, Union
 
+from ... import durable_file
 from ...binlog.events import MAGIC, GtidEvent
 from ...errors import HaError
 from ...gtid import GtidSet
@@ -67,18 +68,22 @@ class _Plain:
 class _Encrypted:
     """An encrypted partial file. It cannot be appended to after a restart, so its complete part is rewritten."""
 
-    def __init__(self, path: str, size: int, key: bytes) -> None:
+    def __init__(self, path: str, size: int, key: bytes, source: str) -> None:
+        """:param source: the file to take ``size`` bytes from: ``path``, or the unencrypted file that it replaces."""
         temporary = f"{path}.new"
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
         self._handle = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
         self._writer = file_codec.Writer(self._handle, FileCodec(key))
         if size:
-            for chunk in file_codec.read_chunks(path, key, unfinished=True):
+            for chunk in file_codec.read_chunks(source, key, unfinished=True):
                 self._writer.write(chunk[:size])
                 size -= len(chunk[:size])
         self.sync()
         os.rename(temporary, path)
+        if source != path:
+            durable_file.sync_directory(os.path.dirname(path))
+            os.unlink(source)
         self._path, self._key = path, key
 
     def write(self, data: Bytes) -> None:
@@ -109,14 +114,18 @@ class PartialBinlog:
     def __init__(self, directory: str, file: str, key: Optional[bytes] = None) -> None:
         """:raises OSError: also HaError, as when reading a stored file."""
         self.file = file
-        self.path = os.path.join(directory, file + ENDING)
-        # A file that was started without a key continues without one, and is encrypted once it is complete.
-        self._key = key = None if os.path.exists(self.path) else key
-        self.path += ENC if key else ""
-        has_data = os.path.exists(self.path) and os.path.getsize(self.path) > 0
-        self.contents = read(self._pieces()) if has_data else Contents()
+        plain = os.path.join(directory, file + ENDING)
+        self.path = plain + (ENC if key else "")
+        # If both files exist, the switch to encryption was interrupted, and nothing was added to the encrypted one.
+        source = next((path for path in (plain, plain + ENC) if os.path.exists(path)), self.path)
+        has_data = os.path.exists(source) and os.path.getsize(source) > 0
+        # Without its key, reading an encrypted file fails. It must not be left behind: it would be recovered later.
+        self.contents = read(file_codec.read_chunks(source, key, unfinished=True)) if has_data else Contents()
         valid_size = self.contents.size if has_data and self.contents.previous is not None else 0
-        self._body = _Encrypted(self.path, valid_size, key) if key else _Plain(self.path, valid_size)
+        self._body = _Encrypted(self.path, valid_size, key, source) if key else _Plain(self.path, valid_size)
+        if not key:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(plain + ENC)
         if not valid_size:
             self.contents = Contents()
             self._body.write(MAGIC)
@@ -125,9 +134,6 @@ class PartialBinlog:
         self._at = self.size
         self._overlap: Optional[tuple[str, hashlib._Hash]] = None
         self._gathered = GtidCollector()
-
-    def _pieces(self) -> Iterator[bytes]:
-        return file_codec.read_chunks(self.path, self._key, unfinished=True)
 
     @property
     def position(self) -> int:
