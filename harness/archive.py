@@ -89,7 +89,10 @@ class Archive:
         self.wait_for_full_backup()
         if self._unit("Result") != "success":
             raise HarnessError(f"the full backup failed: {self._shell(f'journalctl -n 5 -o cat -u {_FULL}')}")
-        return self._shell(f"cd {REPOSITORY}/full && ls -d [0-9]*-clone | tail -n 1")
+        return max(name for name in self.full_backups() if name.endswith("-clone"))
+
+    def full_backups(self) -> list[str]:
+        return [name for name in self._shell(f"ls {REPOSITORY}/full").split() if name[0].isdigit()]
 
     def files(self) -> dict[str, str]:
         """Return the size and modification time of every file in the repository, by relative path."""

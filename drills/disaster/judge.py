@@ -117,12 +117,13 @@ def rpo(restore: Mapping[str, Any], writes: Sequence[Write], ids: Collection[int
     return check("rpo", wrong, f"{len(lost)} writes were lost; reported RPO {seconds} s", seen=bool(writes))
 
 
-def reported(report: Mapping[str, Any], cluster: str, backup: str = "", parent: int | None = None) -> Check:
-    """Check restore_cluster.json. ``backup`` and ``parent`` are compared if they are given."""
+def reported(report: Mapping[str, Any], cluster: str, backups: Collection[str], parent: int | None = None) -> Check:
+    """Check restore_cluster.json. ``backups``: those that it may use; a verified one can win over the newest."""
     restore = report.get("restore", {})
     wrong = [f"{field} is missing" for field in ("verdict", "summary") if not report.get(field)]
     wrong += [f"restore.{field} is missing" for field in REPORT_FIELDS if field not in restore]
-    for field, wanted in (("cluster", cluster), ("backup", backup), ("parent", parent)):
+    wrong += [] if restore.get("backup") in backups else [f"{restore.get('backup')!r} is not in the repository"]
+    for field, wanted in (("cluster", cluster), ("parent", parent)):
         if wanted and restore.get(field) != wanted:
             wrong.append(f"{field} is {restore.get(field)!r} instead of {wanted!r}")
     if restore.get("parent") and not int(restore.get("timeline") or 0) > int(restore["parent"]):
@@ -135,18 +136,18 @@ def messages(output: str) -> str:
     return " ".join(re.sub(r"(?m)^(PLAY|TASK|included:) .*$", "", output).split())
 
 
-def foretold(status: int, output: str, backup: str, target: float, changes: Sequence[str]) -> Check:
+def foretold(status: int, output: str, backups: Collection[str], target: float, changes: Sequence[str]) -> Check:
     text = messages(output)
     times = [parse_time(each) for each in re.findall(r"\d{4}-\d\d-\d\d[ T][\d:]{8}", text)]
     shown = {
-        f"the backup {backup}": backup in text,
+        "the backup": any(name in text for name in backups),
         "the target time": any(each is not None and abs(each - target) <= 5 for each in times),
         "what is discarded": "discard" in text.lower(),
         "an estimate": bool(re.search(r"(?i)estimate|about \d", text)),
     }
     wrong = [f"exit status {status}"] if status else []
     wrong += [f"it does not show {what}" for what, found in shown.items() if not found]
-    return check("foretold", [*wrong, *changes], f"{backup} to {format_time(target)}")
+    return check("foretold", [*wrong, *changes], f"the plan to {format_time(target)}")
 
 
 def refused(name: str, status: int, output: str, cause: str, changes: Sequence[str]) -> Check:
@@ -242,7 +243,7 @@ def mentioned(text: str, addresses: Collection[str]) -> list[str]:
 
 def offsite_problems(before: Collection[str], after: Collection[str], uuids: Collection[str]) -> list[str]:
     """Compare the object names at the time of the loss with those after the restore. ``uuids``: the new servers."""
-    binlog = [name for name in after if name.startswith("stream/") or "binlog" in name]
+    binlog = [name for name in after if name.startswith(("stream/", "open/"))]
     wrong = [f"{name} was deleted" for name in sorted(set(before) - set(after))[:3]]
     if not any(name.startswith("full/") and name.endswith(".enc") for name in before):
         wrong.append("the full backup is not encrypted")

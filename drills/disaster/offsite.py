@@ -18,13 +18,14 @@ from harness.backup_host import HOST
 from harness.progress import log_progress
 from lab.process import wait_until
 
-BOUND = 120
+BOUND = 60
 """The off-site RPO bound in seconds. It is below the default to shorten the quiet period."""
 _KEY = "backup.key"
 _SETTINGS = {
     "backup_offsite_remote": REMOTE,
     "backup_key_file": f"{CONFIGURATION}/{_KEY}",
     "backup_offsite_rpo": BOUND,
+    "backup_offsite_on_calendar": "minutely",
 }
 
 
@@ -41,7 +42,7 @@ def site_lost(stage: Stage) -> Iterator[Check]:
         backup, old = stage.prepare(load), servers.uuids()
         wait_until(
             lambda: any(name.startswith(f"full/{backup}/manifest") for name in store.objects()),
-            deadline=3 * BOUND,
+            deadline=600,
             what=f"the upload of {backup}",
             hint=f"see on {HOST}: journalctl -u lossless-mysql-ha-offsite",
             every=2.0,
@@ -63,7 +64,7 @@ def site_lost(stage: Stage) -> Iterator[Check]:
 
     _install_operator_files(stage, store, key)
     report = stage.restore().report
-    yield judge.reported(report, stage.name, backup)
+    yield judge.reported(report, stage.name, [backup])
     yield stage.has_rows("bounded", load, dict.fromkeys(old.values(), Kept(through=lost_at - BOUND)))
     # Before the next writer starts, because it may reuse the ids of lost writes.
     before = [*load.writes(), *last.writes()]

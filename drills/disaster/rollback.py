@@ -32,12 +32,13 @@ _STATE = (
 def twice(stage: Stage) -> Iterator[Check]:
     servers = stage.servers
     with stage.load() as load:
-        backup, first = stage.prepare(load), servers.uuids()
+        stage.prepare(load)
+        first = servers.uuids()
         target, discarded_second = stage.moment(load), stage.moment(load)
         yield _unconfirmed(stage, target, first)
 
         report = stage.restore(**_confirmed(stage, target)).report
-        yield judge.reported(report, stage.name, backup)
+        yield judge.reported(report, stage.name, stage.archive.full_backups())
         yield stage.serves(load, first)
         second = servers.uuids()
         trunk = judge.history(first.values(), target)
@@ -50,7 +51,7 @@ def twice(stage: Stage) -> Iterator[Check]:
         stage.hosts.inject(lost, GONE)
         load.wait(without=[second[lost]])
         report = stage.restore(**_confirmed(stage, target), mysql_ha_restore_lost=lost).report
-        yield judge.reported(report, stage.name, parent=timelines[1])
+        yield judge.reported(report, stage.name, stage.archive.full_backups(), parent=timelines[1])
         yield stage.serves(load, second)
         survivors = dataclasses.replace(servers, names=[name for name in servers.names if name != lost])
         third = survivors.uuids()

@@ -32,7 +32,8 @@ def copied(stage: Stage) -> Iterator[Check]:
     staging = _hosts(stage)
     servers, production = staging.servers, stage.servers
     with stage.load() as load:
-        backup, uuids = stage.prepare(load), production.uuids()
+        stage.prepare(load)
+        uuids = production.uuids()
         target = stage.moment(load)
         stage.archive.catch_up(production)
         began, primary = time.time(), production.primary()
@@ -48,7 +49,7 @@ def copied(stage: Stage) -> Iterator[Check]:
         inventory = staging.write_inventory(stage.directory / "inventory" / "hosts.yml")
         done = Playbooks(stage.directory, inventory, **source).run(RESTORE)
         stage.facts["restores"] = [{"seconds": round(done.seconds), **done.report.get("restore", {})}]
-        yield judge.reported(done.report, NAME, backup)
+        yield judge.reported(done.report, NAME, stage.archive.full_backups())
         if stage.mutant == EVENTS_ON:
             enable = f"SET GLOBAL event_scheduler = ON; ALTER EVENT {application.SCHEMA}.after_backup ENABLE"
             stage.hosts.sql(servers.primary(), enable)

@@ -40,10 +40,10 @@ def _total_loss(stage: Stage, *, kills: bool) -> Iterator[Check]:
         if kills:
             yield _kill_repeatedly(stage, load, old)
         elif not stage.mutant:
-            yield _check_mode(stage, backup, archived_until)
+            yield _check_mode(stage, archived_until)
         target = {"mysql_ha_restore_until": judge.format_time(early)} if stage.mutant == STOPS_EARLY else {}
         report = stage.restore(**target).report
-        yield judge.reported(report, stage.name, backup)
+        yield judge.reported(report, stage.name, stage.archive.full_backups())
         yield stage.serves(load, old)
 
         new = servers.uuids()
@@ -72,7 +72,7 @@ def _total_loss(stage: Stage, *, kills: bool) -> Iterator[Check]:
         )
 
 
-def _check_mode(stage: Stage, backup: str, target: float) -> Check:
+def _check_mode(stage: Stage, target: float) -> Check:
     configuration, repository = stage.configuration(), stage.archive.files()
     done = stage.playbooks.attempt(RESTORE, "--check")
     changes = [
@@ -80,7 +80,7 @@ def _check_mode(stage: Stage, backup: str, target: float) -> Check:
         *judge.repository_changes(repository, stage.archive.files()),
         *(f"{name} has data" for name in stage.servers.with_data()),
     ]
-    return judge.foretold(done.status, done.output, backup, target, changes)
+    return judge.foretold(done.status, done.output, stage.archive.full_backups(), target, changes)
 
 
 def _kill_repeatedly(stage: Stage, load: Load, old: Mapping[str, str]) -> Check:

@@ -55,19 +55,19 @@ def test_target_time_keeps_its_microseconds():
 def test_report_names_the_backup_and_the_next_timeline():
     restore = dict.fromkeys(judge.REPORT_FIELDS, "") | {"cluster": "lab", "backup": "b", "timeline": 3, "parent": 2}
     report = {"verdict": "restored", "summary": ["done"], "restore": restore}
-    assert judge.reported(report, "lab", "b", 2)["holds"]
+    assert judge.reported(report, "lab", ["b"], 2)["holds"]
     for change in ({"cluster": "other"}, {"backup": "a"}, {"timeline": 2}, {"parent": 1}):
-        assert not judge.reported(report | {"restore": restore | change}, "lab", "b", 2)["holds"]
-    assert not judge.reported({}, "lab")["holds"]
+        assert not judge.reported(report | {"restore": restore | change}, "lab", ["b"], 2)["holds"]
+    assert not judge.reported({}, "lab", ["b"])["holds"]
 
 
 def test_check_mode_shows_the_whole_plan_in_its_messages():
     lines = ["Backup b-clone", "to 1970-01-01 00:01:40 UTC", "Nothing is discarded", "Estimate: 3 min"]
-    assert judge.foretold(0, "\n".join(lines), "b-clone", 100.4, [])["holds"]
-    assert not judge.foretold(0, "\n".join(lines), "b-clone", 100.4, ["db1 has data"])["holds"]
-    assert not judge.foretold(2, "\n".join(lines), "b-clone", 100.4, [])["holds"]
+    assert judge.foretold(0, "\n".join(lines), ["b-clone"], 100.4, [])["holds"]
+    assert not judge.foretold(0, "\n".join(lines), ["b-clone"], 100.4, ["db1 has data"])["holds"]
+    assert not judge.foretold(2, "\n".join(lines), ["b-clone"], 100.4, [])["holds"]
     for line in lines:
-        assert not judge.foretold(0, "\n".join(lines).replace(line, f"TASK [{line}]"), "b-clone", 100.4, [])["holds"]
+        assert not judge.foretold(0, "\n".join(lines).replace(line, f"TASK [{line}]"), ["b-clone"], 100.4, [])["holds"]
 
 
 def test_refusal_is_a_failure_that_names_its_cause_and_changes_nothing():
