@@ -126,7 +126,6 @@ def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
         judge.archived(unacknowledged, stage.manifest(row.get("archive", "")), seen.asked),
     ]
     known = facts(stage, seen, row)
-    _roll_back_prepared_xa(stage)
     stage.write(stage.new, case.after)
     checks += _cloned(stage, case, unacknowledged, mutant)
     if mutant == ROW_CHANGED:
@@ -152,20 +151,6 @@ def _replicas_know_semi_sync_is_off(stage: Stage) -> bool:
     ask = f"SELECT source_active FROM lossless_ha.heartbeat WHERE server_uuid = '{stage.old.server_uuid}'"
     replicas = [member.name for member in stage.cluster.access.members if member.name != stage.old.name]
     return all(stage.hosts.run(name, "mysql", "-N", "-B", "-e", ask).strip() == "0" for name in replicas)
-
-
-def _roll_back_prepared_xa(stage: Stage) -> None:
-    """Roll back prepared XA transactions like an operator (docs/rejoin.md): they lock tables that a clone drops."""
-    with clients.cursor(stage.socket(stage.old.name)) as cursor:
-        cursor.execute("XA RECOVER CONVERT XID")
-        found = [str(row["data"]) for row in cursor.fetchall()]
-        if not found:
-            return
-        cursor.execute("SET GLOBAL super_read_only = OFF")
-        cursor.execute("SET SESSION sql_log_bin = 0")
-        for xid in found:
-            cursor.execute(f"XA ROLLBACK {xid}")
-        cursor.execute("SET GLOBAL super_read_only = ON")
 
 
 def _cloned(stage: Stage, case: Case, unacknowledged: str, mutant: str) -> list[judge.Check]:

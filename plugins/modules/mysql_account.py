@@ -107,11 +107,13 @@ notes:
     C(CLONE INSTANCE), and BACKUP_ADMIN for its donor side. SHOW VIEW shows the names and keys of all tables, but no
     rows. SELECT on C(performance_schema), C(mysql) and C(mysql_innodb_cluster_metadata) reads state and accounts. ALL
     on C(lossless_ha) is for the collection's own tables. C(GET_LOCK) needs no privilege. The account cannot read
-    application rows or grant privileges."
+    application rows or grant privileges. XA_RECOVER_ADMIN lists prepared XA transactions, before a switchover and on
+    a server that is about to be overwritten by a clone."
   - "V(manager): only the part of V(admin) that failover and M(lossless.mysql_ha.mysql_member) need.
     SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN set C(super_read_only), C(offline_mode) and both sides of semi-sync
     replication, write while C(read_only) is on, and kill other sessions (C(KILL)): application sessions on a primary
     that is partitioned from its replicas, and the dump thread of a replica that is taken out of service.
+    XA_RECOVER_ADMIN shows whether a switchover must also block C(XA COMMIT), which it does with RELOAD.
     SERVICE_CONNECTION_ADMIN allows the admin port. REPLICATION_SLAVE_ADMIN is for C(STOP REPLICA) and
     C(CHANGE REPLICATION SOURCE); RELOAD for C(RESET REPLICA ALL); REPLICATION CLIENT for C(SHOW REPLICA STATUS);
     PROCESS for listing open transactions and other sessions. EVENT with SET_ANY_DEFINER (SET_USER_ID before 8.2)
@@ -146,7 +148,8 @@ notes:
     FLUSH_TABLES blocks commits briefly, so that the backup's GTID set is exact. PROCESS confirms that the dump program
     has its snapshot. REPLICATION CLIENT reads replication lag. SERVICE_CONNECTION_ADMIN allows the admin port. The
     account cannot change rows, but EVENT and TRIGGER also allow dropping those objects. It can read every row and every
-    password hash: protect its password like that data."
+    password hash: protect its password like that data. XA_RECOVER_ADMIN lists the XA transactions that are prepared at
+    a dump's snapshot. MySQL lets any account commit or roll back a transaction whose XID it knows."
   - "V(stream): for the binlog archiver. REPLICATION SLAVE receives the binlog, which contains every changed row.
     REPLICATION CLIENT lists the server's binlogs. SELECT on C(lossless_ha) and on two tables of C(performance_schema)
     identifies the primary. SERVICE_CONNECTION_ADMIN allows the admin port."
@@ -159,7 +162,7 @@ notes:
     SERVICE_CONNECTION_ADMIN allows the admin port. REFERENCES shows the keys and columns of all tables, but no rows.
     PROCESS, REPLICATION CLIENT and SELECT on C(performance_schema) and C(mysql) read state and accounts. ALL on
     C(mysql_innodb_cluster_metadata) maintains the metadata. INSERT and UPDATE on C(lossless_ha) record the primary when
-    the cluster is dissolved."
+    the cluster is dissolved. XA_RECOVER_ADMIN lists the prepared XA transactions that would block a clone."
   - "V(recovery): used by a group member to log in to the others. GROUP_REPLICATION_STREAM is for group communication,
     REPLICATION SLAVE and BACKUP_ADMIN for catching up or cloning, and CONNECTION_ADMIN for C(offline_mode)."
   - "V(router): SELECT on C(mysql_innodb_cluster_metadata) and on three tables of C(performance_schema) lets MySQL

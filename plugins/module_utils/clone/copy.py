@@ -19,6 +19,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError, defect
 from ..gtid import GtidSet
+from ..server import xa
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import ConnectFailed, Session, StatementFailed
 from . import progress as clone_progress
@@ -33,6 +34,8 @@ GRACE = 10.0
 """Seconds allowed for a clone to appear in ``clone_status``, or to be marked as failed after its thread is gone."""
 _JOINS_BY_DEFAULT = """SELECT 1 FROM performance_schema.variables_info
     WHERE VARIABLE_NAME = 'group_replication_start_on_boot' AND VARIABLE_SOURCE = 'COMPILED'"""
+_WAITS_FOR_ACKNOWLEDGEMENTS = """SELECT 1 FROM performance_schema.global_status
+    WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_master_status') AND VARIABLE_VALUE = 'ON'"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -261,6 +264,7 @@ def prepare(
     # configuration file makes the server fully read-only again.
     recipient.execute("SET GLOBAL read_only = ON", within=within)
     recipient.execute("SET GLOBAL super_read_only = OFF", within=within)
+    _roll_back_prepared_xa(recipient, within)
     return PreparedClone(donor.name, before, str(held), settings)
 
 
@@ -587,6 +591,21 @@ def _check_recipient(recipient: Session, server_uuid: str, within: float) -> Non
             evidence={"member": recipient.name},
             next_step="Remove it from the membership record first, with mysql_replication.",
         )
+
+
+def _roll_back_prepared_xa(recipient: Session, within: float) -> None:
+    """Roll back prepared XA transactions, whose locks would make the clone fail halfway through dropping the data.
+
+    The rollbacks are logged: if the clone then fails, their errant GTIDs keep the server from passing for a complete
+    replica. The exception is an old primary that would wait for their acknowledgement forever.
+    """
+    xids = xa.prepared(recipient, within=within)
+    if not xids:
+        return
+    if recipient.query(_WAITS_FOR_ACKNOWLEDGEMENTS, within=within):
+        recipient.execute("SET SESSION sql_log_bin = 0", within=within)
+    for xid in xids:
+        xa.roll_back(recipient, xid, within=within)
 
 
 def _stop_replication(recipient: Session, within: float) -> None:

@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional, Sequence
 from ..errors import HaError, combine_errors, defect
 from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
-from ..server import applier, client_sessions, schema
+from ..server import applier, client_sessions, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
@@ -80,6 +80,8 @@ class LiveEffects:
         self._deadline = deadline
         self._locks = Locks(members, cluster, within=deadline)
         self._silent = silent
+        self._commit_block: Optional[Session] = None
+        """The connection that holds the global read lock on the old primary of a switchover."""
 
     # --- reading -----------------------------------------------------------------------------------------------------
     def clock(self) -> float:
@@ -416,6 +418,8 @@ class LiveEffects:
 
         :raises HaError: all failures combined; ``situation_changed`` if semi-sync is not enabled.
         """
+        if self._commit_block is not None and self._commit_block.name == name:
+            self._release_commit_block()
         failed: list[HaError] = []
         for flag, needs_semi_sync in (("super_read_only", False), ("read_only", True)):
             try:
@@ -461,6 +465,45 @@ class LiveEffects:
             if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):
                 raise
             raise self._not_blocked(name, budget, error) from error
+
+    def block_xa(self, name: str, budget: float) -> bool:
+        """Block XA COMMIT and its kin on a read-only server, which would still accept them, if XA is in use there.
+
+        The global read lock does that until ``end_xa_sessions`` or ``open_writes``.
+
+        :returns: whether XA is in use.
+        :raises HaError: ``writes_not_blocked``.
+        """
+        if not xa.in_use(self._session(name), within=self._deadline):
+            return False
+        connect = functools.partial(self._extra_session, name)
+        self._commit_block = connect()
+        try:
+            budgets.execute(
+                self._commit_block, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
+            )
+        except StatementFailed as error:
+            if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):
+                raise
+            raise self._not_blocked(name, budget, error) from error
+        return True
+
+    def end_xa_sessions(self) -> list[int]:
+        """Undo ``block_xa``. Kill the XA clients first, so that they repeat their statements on the new primary.
+
+        :returns: the IDs of the sessions that could not be killed.
+        """
+        if self._commit_block is None:
+            return []
+        try:
+            return xa.end_sessions(self._commit_block, within=self._deadline)
+        finally:
+            self._release_commit_block()
+
+    def _release_commit_block(self) -> None:
+        session, self._commit_block = self._commit_block, None
+        if session is not None:
+            session.close()
 
     def _not_blocked(self, name: str, budget: float, error: StatementFailed) -> HaError:
         undone = "; nothing was changed"

@@ -58,6 +58,9 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         with run.phase("block"):
             run.effects.keep_locks()
             run.effects.close_writes(start.old_primary, run.request.block_budget)
+            if run.effects.block_xa(start.old_primary, run.request.block_budget):
+                # XA clients that are disconnected later must not find the old primary behind the endpoints again.
+                run.effects.wait(VIP_RELEASE_SECONDS)
         with run.phase("drain"):
             final = run.effects.executed(start.old_primary)
             _drain(run, start, final)
@@ -69,7 +72,10 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
             error.evidence["not_undone"] = [failure.message for failure in failures]
         raise
     elected = Elected(target.name, target.server_uuid, final, ("executed everything the old primary had",))
-    return _promote(run, start, elected, states, ahead)
+    try:
+        return _promote(run, start, elected, states, ahead)
+    finally:
+        _end_xa_sessions(run)
 
 
 # --- before the point of no return ----------------------------------------------------------------------------------
@@ -186,6 +192,7 @@ def _demote(
     with run.phase("demote"):
         if old and vip_release:
             run.effects.wait(vip_release)
+        _end_xa_sessions(run)
         for state in old:
             run.effects.disable_semi_sync(state.name)
         for name, error in run.effects.repoint_replicas(
@@ -193,6 +200,19 @@ def _demote(
         ).items():
             if error:
                 run.report.notes.append(f"{name} does not replicate from the new primary yet: {error.message}")
+
+
+def _end_xa_sessions(run: Run) -> None:
+    try:
+        remaining = run.effects.end_xa_sessions()
+    except HaError as error:
+        run.report.notes.append(f"cannot disconnect the XA clients of the old primary: {error.message}")
+        return
+    if remaining:
+        run.report.notes.append(
+            "cannot disconnect these XA sessions of the old primary, where they could still commit; KILL them as root:"
+            f" {', '.join(map(str, remaining))}"
+        )
 
 
 # --- rollback -------------------------------------------------------------------------------------------------------

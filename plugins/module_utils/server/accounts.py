@@ -42,7 +42,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         (
             "PROCESS, RELOAD, EVENT, SHOW VIEW, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN"
             ", SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN"
-            f", BACKUP_ADMIN, CLONE_ADMIN, {SET_DEFINER}",
+            f", BACKUP_ADMIN, CLONE_ADMIN, XA_RECOVER_ADMIN, {SET_DEFINER}",
             "*.*",
         ),
         ("SELECT", "performance_schema.*"),
@@ -53,7 +53,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     MANAGER: (
         (
             "PROCESS, RELOAD, EVENT, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN"
-            f", CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, {SET_DEFINER}",
+            f", CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN, {SET_DEFINER}",
             "*.*",
         ),
         ("SELECT", "performance_schema.*"),
@@ -81,7 +81,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     BACKUP: (
         (
             "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, REPLICATION CLIENT, FLUSH_TABLES, BACKUP_ADMIN"
-            ", SERVICE_CONNECTION_ADMIN",
+            ", SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN",
             "*.*",
         ),
     ),
@@ -96,7 +96,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         (
             "PROCESS, RELOAD, REFERENCES, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN"
             ", GROUP_REPLICATION_ADMIN, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN"
-            ", SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN, CLONE_ADMIN",
+            ", SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN, CLONE_ADMIN, XA_RECOVER_ADMIN",
             "*.*",
         ),
         ("SELECT", "performance_schema.*"),

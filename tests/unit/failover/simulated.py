@@ -562,6 +562,12 @@ class LiveEffects:
             raise HaError("writes_not_blocked", f"{name}: commits wait")
         server.writable = False
 
+    def block_xa(self, name: str, budget: float) -> bool:
+        return False
+
+    def end_xa_sessions(self) -> list[int]:
+        return []
+
     def executed(self, name: str) -> GtidSet:
         self._boundary(f"executed {name}")
         return self._server(name).executed
