@@ -136,6 +136,9 @@ restored:
     - C(ends_early) gives the reason why a restore without a target lacks later transactions, such as a binlog gap.
     - C(tables) lists the tables of a partial copy, and is otherwise empty.
     - >-
+      C(prepared_xa) lists the XIDs of the XA transactions that are prepared in the copy, as C(XA COMMIT) takes them.
+      C(prepared_xa_missing) lists those that were prepared at the target, but whose rows no file has.
+    - >-
       C(accounts_failed) counts the account statements that failed on the copy, for example because an authentication
       plugin is not installed. It can be nonzero only with a dump.
     - >-
@@ -157,6 +160,8 @@ restored:
     inexact: []
     ends_early: ""
     accounts_failed: 0
+    prepared_xa: []
+    prepared_xa_missing: []
     resting_on_it: []
     login: /var/lib/lossless-mysql-ha-restored/before-the-drop/login.cnf
     phases: {deciding: 0.1, full_backup: 41.2, stream: 3.1, executing: 18.9, settling: 2.2, starting: 1.4}

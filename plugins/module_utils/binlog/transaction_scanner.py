@@ -70,8 +70,7 @@ class TransactionScanner:
                     moment, total_length, statements = event.immediate_commit_timestamp, event.transaction_length, True
                 else:
                     if kind == Kind.FORMAT_DESCRIPTION:
-                        self.form_event = buffer[at : at + length]
-                        self.form = events.decode_format_description(self.form_event)
+                        self._set_format(buffer[at : at + length])
                     at += max(length, HEADER_LENGTH)
                     continue
                 kept_length = min(total_length, MAX_KEPT_BYTES) if statements else length
@@ -95,7 +94,9 @@ class TransactionScanner:
             kind, length = unpack(remainder)
             if len(remainder) < length or length < HEADER_LENGTH:
                 return
-            if kind in GTID_KINDS:
+            if kind == Kind.FORMAT_DESCRIPTION:
+                self._set_format(remainder[:length])
+            elif kind in GTID_KINDS:
                 event = self.event(remainder[:length])
                 total_length = event.transaction_length
                 if total_length > len(remainder):
@@ -105,6 +106,9 @@ class TransactionScanner:
                 )
                 length = max(total_length, length)
             base, remainder = base + length, remainder[length:]
+
+    def _set_format(self, event: bytes) -> None:
+        self.form_event, self.form = event, events.decode_format_description(event)
 
     def event(self, data: bytes) -> GtidEvent:
         """Decode the GTID event at the start of ``data``."""

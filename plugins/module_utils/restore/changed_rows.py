@@ -7,68 +7,19 @@ Only one event is in memory at a time, whatever the size of the transaction.
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Iterator, Optional
+from typing import Iterable, Optional
 
 from ..binlog import events
 from ..binlog.cascades import folded
-from ..binlog.events import HEADER_LENGTH, ROWS_KINDS, FormatDescription, Kind
-from ..binlog.files import Content, contents_of
+from ..binlog.events import ROWS_KINDS, Kind
+from ..binlog.files import Content
 from ..binlog.rows import Decoder
 from ..binlog.statement_names import TableName
+from ..binlog.transaction_reader import TransactionReader as TransactionReader
 from ..errors import HaError
 
 MAX_COUNTED_ROWS = 500_000
 """Maximum number of rows counted per transaction."""
-_PAYLOAD_FIELDS = 64
-"""Maximum size of the fields that precede the compressed data in a transaction payload event."""
-
-
-class TransactionReader:
-    """Forward-only reader of transactions in one binlog file."""
-
-    def __init__(self, pieces: Iterable[bytes]) -> None:
-        self._pieces = iter(pieces)
-        self._buffer = b""
-        self._base = 0
-        """File offset of the first buffered byte."""
-        self._at = 0
-
-    def _read(self, length: int) -> bytes:
-        """Return the next ``length`` bytes.
-
-        :raises EOFError: the file ends first.
-        """
-        while self._base + len(self._buffer) < self._at + length:
-            piece = next(self._pieces, b"")
-            if not piece:
-                raise EOFError
-            passed = min(self._at - self._base, len(self._buffer))
-            parts, end = [self._buffer[passed:], piece], self._base + len(self._buffer) + len(piece)
-            while self._at < end < self._at + length and (piece := next(self._pieces, b"")):
-                parts.append(piece)
-                end += len(piece)
-            self._base, self._buffer = self._base + passed, b"".join(parts)
-        begin, self._at = self._at - self._base, self._at + length
-        return self._buffer[begin : begin + length]
-
-    def transaction(self, offset: int, length: int, form: FormatDescription) -> Iterator[Content]:
-        """Yield the events of one transaction, expanding a compressed payload into the events inside it.
-
-        :raises EOFError: the transaction is incomplete.
-        :raises HaError: see ``contents_of``.
-        """
-        end = offset + length
-        while offset < end:
-            self._at = offset
-            header = events.decode_header(self._read(HEADER_LENGTH))
-            size = header.length - HEADER_LENGTH - form.trailer
-            if header.kind == Kind.TRANSACTION_PAYLOAD:
-                payload = events.decode_payload(self._read(min(size, _PAYLOAD_FIELDS)))
-                self._at = offset + HEADER_LENGTH + payload.offset
-                yield from contents_of(payload, self._read, form)
-            else:
-                yield Content(header.kind, self._read(size), form)
-            offset += max(header.length, HEADER_LENGTH)
 
 
 @dataclasses.dataclass

@@ -17,8 +17,10 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, identifier
+from ..server.xa import UNKNOWN_XID
 from . import clients
 from .relay_logs import INDEX, NAME, RelayLogs
+from .xa import OTHER_BACKUP
 
 _POLL_INTERVAL = 2.0
 _ERRORS = (
@@ -65,7 +67,7 @@ class Replay:
     """Replays transactions until the server has exactly the target GTID set.
 
     :param stall_timeout: seconds without progress before failing.
-    :raises HaError: from both methods: ``replay_failed``, ``replay_inexact``.
+    :raises HaError: from both methods: ``replay_failed``, ``replay_inexact``, ``xa_prepare_missing``.
     """
 
     def __init__(
@@ -161,6 +163,13 @@ def _raise_errors(session: Session, within: float) -> None:
         for row in session.query(_ERRORS.format(table), within=within):
             named = _GTID_IN_MESSAGE.search(str(row["message"]))
             gtid = named[1] if named else ""
+            if int(row["number"]) == UNKNOWN_XID:
+                raise HaError(
+                    "xa_prepare_missing",
+                    f"cannot apply transaction {gtid or 'unknown'}: it ends an XA transaction that the backup lacks",
+                    evidence={"gtid": gtid, "errno": UNKNOWN_XID},
+                    next_step=f"{OTHER_BACKUP}.",
+                )
             raise HaError(
                 "replay_failed",
                 f"cannot apply transaction {gtid or 'unknown'}: {row['message']}",

@@ -13,6 +13,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 
 from ..backup import background, programs
 from ..errors import HaError
+from . import xa
 from .instance import RestoredCopy
 from .plan import RestorePlan
 from .prediction import Prediction
@@ -131,6 +132,7 @@ class Report:
             )
         if metadata.get("accounts_failed"):
             found.append(f"{metadata['accounts_failed']} account statements failed on the copy")
+        found += xa.warnings(metadata)
         return found + [AffectedTable(**each).sentence for each in metadata.get("resting_on_it", ())]
 
 

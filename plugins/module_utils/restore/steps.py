@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterator, Sequence
 
 from ..backup import file_codec, manifest, programs
 from ..backup.coverage import RollForwardFile
+from ..backup.prepared_xa import ArchiveSearch
 from ..backup.repository import FULL, Repository
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..binlog.files import membership
@@ -23,8 +24,9 @@ from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
+from ..server import xa as server_xa
 from ..server.session import Session
-from . import clients, dump, partial_restore, prediction, replay, wait_for_archiver
+from . import clients, dump, partial_restore, prediction, replay, wait_for_archiver, xa
 from .backup_files import BackupFiles
 from .instance import LOGIN, RestoredCopy
 from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, decide
@@ -144,6 +146,12 @@ class RestoreJob:
         self._copy.begin()
         relay = self._write_relay_logs(self._copy.directory)
         affected = relay.tables_affected_by(self._without)
+        archive = ArchiveSearch(self._repository, self._contents, request.key, full.finished_at)
+        replayed = relay.gtids - self._without - self.plan.skipped
+        at_backup = xa.prepared_at_backup(full, self._backup, archive, relay.files, replayed)
+        if at_backup.has_script:
+            # These transactions may change any table.
+            only = ()
         if only and not partial_restore.only_row_events(relay.files, request.tables, membership(full.gtids)):
             only = ()
         self._phases.end("stream")
@@ -153,7 +161,7 @@ class RestoreJob:
             loaded = self._load(server, only, relay)
             self._phases.end("full_backup")
             reach("restore:loaded")
-            self._replay(server, relay, partial=bool(only))
+            prepared = self._replay(server, relay, at_backup, partial=bool(only))
             self._phases.end("executing")
             reach("restore:executed")
             server.stop(within=request.timeouts.start)
@@ -169,6 +177,8 @@ class RestoreJob:
             "accounts_failed": loaded.accounts_failed,
             "inexact": list(loaded.inexact),
             "resting_on_it": [each._asdict() for each in affected],
+            "prepared_xa": list(prepared),
+            "prepared_xa_missing": list(at_backup.missing),
             "tables": request.table_names if only else [],
             "transactions": len(relay.gtids),
             "last": str(relay.last.gtid) if relay.last else "",
@@ -189,6 +199,7 @@ class RestoreJob:
         relay = RelayLogs(os.path.join(parent, "relay"), full.gtids, target, self._without)
         relay.write(binlog_paths(self._repository, files, status), files, self._request.key, self._on_progress)
         self._check_binlogs(relay.gtids, reached=relay.reached)
+        xa.check_skipped(relay.files, relay.gtids - self.plan.skipped, self._without)
         return relay
 
     def _check_binlogs(self, gtids: GtidSet, *, reached: bool) -> None:
@@ -234,12 +245,18 @@ class RestoreJob:
             return dump.LoadResult()
         return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
 
-    def _replay(self, server: ScratchMysqld, relay: RelayLogs, *, partial: bool) -> None:
+    def _replay(
+        self, server: ScratchMysqld, relay: RelayLogs, at_backup: xa.PreparedAtBackup, *, partial: bool
+    ) -> Sequence[str]:
+        """Replay the binlog, and return the XIDs of the XA transactions that are then prepared."""
         request, full, within = self._request, self.plan.full, self._request.timeouts.statement
         session = server.session(start_within=request.timeouts.start)
         _enable_accounts(
             session, full, self._copy, self._repository.cluster, within, request.table_names if partial else []
         )
+        mysql = clients.mysql_command(server.socket, os.path.join(self._copy.directory, LOGIN))
+        if at_backup.has_script:
+            clients.feed(mysql, at_backup.script(self._backup))
         if partial:
             replay.filter_tables(session, request.tables, within=within)
         inherited = (self.plan.skipped & relay.gtids) - self._without
@@ -252,10 +269,12 @@ class RestoreJob:
             on_progress=self._on_progress,
         )
         if relay.gtids and request.spec.replay == MYSQLBINLOG:
-            replayer.by_client(relay, clients.mysql_command(server.socket, os.path.join(self._copy.directory, LOGIN)))
+            replayer.by_client(relay, mysql)
         elif relay.gtids:
             replayer.by_appliers(relay)
+        prepared = server_xa.prepared(session, within=within) or ()
         session.close()
+        return prepared
 
 
 def _existing_ancestor(path: str) -> str:

@@ -35,6 +35,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs 
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Throttle
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, StatementFailed
 from hypothesis import given
 from hypothesis import strategies as st
@@ -120,7 +121,7 @@ def dumped(
         program.start()
         definitions = SimpleNamespace(still_held=lambda: None, is_tool_active=lambda *_who: next(is_tool_active))
         try:
-            return None, way.follow(None, definitions)
+            return logical.Snapshot(EMPTY, None), way.follow(None, definitions)
         finally:
             program.close()
 
@@ -303,6 +304,9 @@ class Server:
         return {"number": int(self.long >= 0)}
 
     def query(self, sql: str, values: Any = (), *, within: float) -> list[dict[str, Any]]:
+        if sql.startswith("XA RECOVER"):
+            assert self.told[-1] != "UNLOCK TABLES"
+            return [{"formatID": 7, "gtrid_length": 2, "bqual_length": 1, "data": "0x6F27FF"}]
         assert "INNODB_TRX" in sql
         return [{"number": self.opened}]
 
@@ -320,7 +324,8 @@ class Server:
 
 def test_tool_starts_under_read_lock_which_is_then_released() -> None:
     server = Server(long=1, refuses=1)
-    assert str(server.instant()).endswith(":1-5")
+    snapshot = server.instant()
+    assert str(snapshot.gtids).endswith(":1-5") and snapshot.prepared_xa == (("X'6f27',X'ff',7",), 1)
     held = server.told[server.told.index("start") - 2 :]
     assert [each.split()[0] for each in held] == ["FLUSH", "START", "start", "UNLOCK"]
     # A failed lock request is released too, because it keeps some of its locks.
@@ -341,7 +346,7 @@ def test_read_lock_is_released_on_error() -> None:
 
 
 def test_tool_that_exited_under_read_lock_is_consistent() -> None:
-    assert str(Server(opened=0).instant(lambda: False)).endswith(":1-5")
+    assert str(Server(opened=0).instant(lambda: False).gtids).endswith(":1-5")
 
 
 # --- in the background -----------------------------------------------------------------------------------------------

@@ -4,12 +4,13 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Callable, Sequence
+from typing import Callable, Optional, Sequence
 
 from ...clone.copy import Throttle
 from ...gtid import GtidSet
 from ...server.session import Login, Session
 from ...server.state import Member
+from ...server.xa import Prepared
 from ..file_codec import FileCodec
 from ..manifest import File, Table
 
@@ -57,6 +58,7 @@ class BackupResult:
     """A checked copy. ``gtids``: exactly the transactions that it contains.
 
     :param files: the files that are already finalized; ``data``: their original size in bytes.
+    :param prepared_xa: for a dump, the XA transactions that were prepared at its snapshot, if known.
     """
 
     gtids: GtidSet
@@ -64,3 +66,4 @@ class BackupResult:
     files: tuple[File, ...] = ()
     data: int = 0
     warnings: tuple[str, ...] = ()
+    prepared_xa: Optional[Prepared] = None

@@ -25,7 +25,7 @@ from ..manifest import File, Table
 from . import dump_accounts_and_programs, fallback_dump, finalize, table_checksums
 from .backup_job import BackupJob, BackupResult
 from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
-from .snapshot import BackupLock, backup_lock, open_together, release_lock
+from .snapshot import BackupLock, Snapshot, backup_lock, open_together, release_lock
 from .tool_process import ToolProcess
 
 DUMP = "dump"
@@ -68,15 +68,15 @@ class _DumpSteps(NamedTuple):
     on_table: Optional[Callable[[Session, str, str], None]] = None
 
 
-def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[GtidSet, tuple[Table, ...]]:
-    """Open the snapshot and run the tool. Return the GTID set and the tables that the dump must contain."""
+def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snapshot, tuple[Table, ...]]:
+    """Open the snapshot and run the tool. Return the snapshot and the tables that the dump must contain."""
     within = job.timeouts.statement
     try:
         with _sessions(job) as sessions, backup_lock(sessions[0], within=within) as definitions:
             _backup_lock_session, locker, readers = sessions
             steps.prepare(locker)
             job.report_progress("blocking commits briefly to open a consistent snapshot")
-            gtids = open_together(locker, readers, program, job.login.user, within=within)
+            snapshot = open_together(locker, readers, program, job.login.user, within=within)
             reach("backup:snapshot")
             _write(
                 job,
@@ -98,7 +98,7 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Gtid
                     on_table=steps.on_table,
                 )
                 try:
-                    steps.follow(gtids, definitions)
+                    steps.follow(snapshot.gtids, definitions)
                     job.report_progress("comparing the dump's row counts with the source")
                     while not counting.done():
                         definitions.still_held()
@@ -113,7 +113,7 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Gtid
                 release_lock(reader, "ROLLBACK", within)
     finally:
         program.close()
-    return gtids, tables
+    return snapshot, tables
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:
@@ -212,9 +212,9 @@ def mysqldump(job: BackupJob) -> BackupResult:
         files.append(File(name, writer.stored_size, writer.stored_sha256))
         sizes.append(writer.size)
 
-    gtids, tables = _take(job, program, _DumpSteps(prepare, follow))
+    snapshot, tables = _take(job, program, _DumpSteps(prepare, follow))
     _compare(tables, rows.rows)
-    return BackupResult(gtids, tables, tuple(files), sum(sizes), tuple(warnings))
+    return BackupResult(snapshot.gtids, tables, tuple(files), sum(sizes), tuple(warnings), snapshot.prepared_xa)
 
 
 def _read_output(job: BackupJob, program: ToolProcess, definitions: BackupLock) -> Iterator[bytes]:
@@ -328,7 +328,7 @@ def mydumper(job: BackupJob) -> BackupResult:
                 )
         program.wait_for_success()
 
-    gtids, tables = _take(job, program, _DumpSteps(prepare, follow, on_table))
+    snapshot, tables = _take(job, program, _DumpSteps(prepare, follow, on_table))
     warnings = _skipped_view_warnings(
         [view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))]
     )
@@ -343,7 +343,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )
     _compare(tables, rows.rows)
-    return BackupResult(gtids, tables, files, data, warnings)
+    return BackupResult(snapshot.gtids, tables, files, data, warnings, snapshot.prepared_xa)
 
 
 def _skipped_view_warnings(views: Sequence[str]) -> tuple[str, ...]:

@@ -24,7 +24,7 @@ from .. import background, manifest
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
-from . import finalize, logical, physical, read_facts
+from . import finalize, logical, physical, read_facts, store_xa
 from .backup_job import BackupJob, BackupResult, Timeouts
 from .plan import MYSQLPUMP, PROGRAMS, BackupHost, BackupOptions, BackupPlan, Program, decide
 
@@ -149,6 +149,9 @@ def _execute(
                 report_progress=report_progress,
             )
         )
+        warnings = backup_plan.warnings + copied.warnings
+        if copied.prepared_xa is not None:
+            warnings += store_xa.store(repository, directory, request.key, copied.gtids, copied.prepared_xa)
         reach("backup:checked")
         files, data = finalize.finalize_files(
             directory,
@@ -183,7 +186,7 @@ def _execute(
         # The partial backup may be large, and the binlog archiver needs the disk space.
         finalize.remove_interrupted(repository.full)
         raise
-    return dataclasses.replace(backup_plan, warnings=backup_plan.warnings + copied.warnings), completed
+    return dataclasses.replace(backup_plan, warnings=warnings), completed
 
 
 @dataclasses.dataclass(frozen=True)

@@ -13,11 +13,11 @@ from __future__ import annotations
 
 import time
 from contextlib import contextmanager
-from typing import Callable, Iterator, Optional, Protocol, Sequence
+from typing import Callable, Iterator, NamedTuple, Optional, Protocol, Sequence
 
 from ...errors import HaError
 from ...gtid import GtidSet
-from ...server import processlist_query
+from ...server import processlist_query, xa
 from ...server.session import Session, StatementFailed
 
 LOCK_WAIT_TIMEOUT = 2
@@ -71,6 +71,13 @@ class Program(Protocol):
 
         :raises HaError: the tool failed.
         """
+
+
+class Snapshot(NamedTuple):
+    """The exact GTID set, and the prepared XA transactions; None if the account cannot list them."""
+
+    gtids: GtidSet
+    prepared_xa: Optional[xa.Prepared]
 
 
 class BackupLock:
@@ -133,11 +140,10 @@ def open_together(
     *,
     within: float,
     sleep: Callable[[float], None] = time.sleep,
-) -> GtidSet:
+) -> Snapshot:
     """Start the tool so that it and the readers see the same snapshot.
 
     :param user: the account that the tool logs in as.
-    :returns: the exact GTID set of the snapshot.
     :raises HaError: ``snapshot_not_locked``, ``snapshot_not_seen``.
     """
     locker.execute(f"SET SESSION lock_wait_timeout = {LOCK_WAIT_TIMEOUT}", within=within)
@@ -158,7 +164,9 @@ def open_together(
                 reader.execute("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY", within=within)
             program.start()
             _wait_for(locker, program, user, within, sleep)
-            return GtidSet.parse(str(locker.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+            gtids = GtidSet.parse(str(locker.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+            xids = xa.prepared(locker, within=within)
+            return Snapshot(gtids, None if xids is None else xa.count_changes(locker, xids, within=within))
         finally:
             release_lock(locker, "UNLOCK TABLES", within)
     raise HaError(
