@@ -60,6 +60,12 @@ options:
     description:
       - The end of the search; by default now.
     type: str
+  timeline:
+    description:
+      - The timeline whose history is searched, as C(mysql-ha backups) lists it.
+      - V(0) is the one that was in production at O(until), and otherwise the current one.
+    type: int
+    default: 0
   thorough:
     description:
       - >-
@@ -140,6 +146,11 @@ thorough:
   description: Whether small transactions were searched too; see O(thorough).
   returned: when O(state=searched)
   type: bool
+timeline:
+  description: The timeline that was searched.
+  returned: when O(state=searched)
+  type: int
+  sample: 1
 found:
   description: >-
     The matching transactions, oldest first. C(after) is the number of later transactions. C(rows) is the number of
@@ -180,6 +191,7 @@ SPEC = {
     "table": {"type": "str"},
     "since": {"type": "str"},
     "until": {"type": "str"},
+    "timeline": {"type": "int", "default": 0},
     "thorough": {"type": "bool", "default": False},
 }
 
@@ -198,6 +210,7 @@ def work(params, check_mode, _warn):
             params["since"],
             params["until"],
             thorough=params["thorough"],
+            timeline=params["timeline"],
         )
         return glue.Outcome(False, {"status": control.status(directory), **found})
     running, should_run = control.runs(unit), params["state"] == "streaming"

@@ -9,11 +9,13 @@ it.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from ..coerce import utc
+from ..gtid import EMPTY
 from .contents import Contents, Damage, FullBackup, Offsite
-from .coverage import ArchivedBinlog, RestorableRange, TimeRange, clip, restorable_ranges, uncovered_ranges, union
+from .coverage import RestorableRange, TimeRange, clip, in_production, ranges_by_timeline, uncovered_ranges, union
+from .lineage import Lineage
 from .schedule import Failed
 
 FORMAT = 1
@@ -59,6 +61,7 @@ class BackupEntry:
     """A full backup. ``start`` to ``end``: the range that can be restored from it; None if it has a problem.
 
     ``proven_at``: when it last passed restore verification; ``verdict``: the result of the last attempt.
+    ``timeline``: the one on which it was taken; ``serves``: those that can be restored from it.
     """
 
     name: str
@@ -72,6 +75,30 @@ class BackupEntry:
     proven_at: Optional[float] = None
     verdict: str = ""
     problem: str = ""
+    timeline: int = 1
+    serves: tuple[int, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class TimelineEntry:
+    """A timeline, in production from ``start`` (None for the first) to ``end`` (None for the current one).
+
+    :param parent: the timeline that it was restored from, as of ``restored_to`` (None if unknown); 0 for the first.
+    :param skipped: the number of the parent's transactions that it skipped.
+    :param discarded: the number of its transactions that the current timeline does not have.
+    :param inferred: the cluster was rebuilt by hand.
+    :param covered: the restorable part of its time in production.
+    """
+
+    number: int
+    parent: int
+    start: Optional[float]
+    end: Optional[float]
+    restored_to: Optional[float]
+    skipped: int
+    discarded: int
+    inferred: bool
+    covered: tuple[TimeRange, ...]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -95,6 +122,8 @@ class Catalogue:
     """The catalogue of a repository. Times are Unix times. Backups and gaps are ordered oldest first.
 
     :param failed: schedules whose last full backup failed.
+    :param covered: the times that can be restored, each on the timeline that was in production then.
+    :param timeline: the current one of ``timelines``.
     """
 
     cluster: str
@@ -107,6 +136,8 @@ class Catalogue:
     damages: tuple[Damage, ...]
     failed: tuple[Failed, ...] = ()
     offsite: Optional[Offsite] = None
+    timeline: int = 1
+    timelines: tuple[TimelineEntry, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         return {"format": FORMAT, **dataclasses.asdict(self)}
@@ -114,10 +145,12 @@ class Catalogue:
 
 def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
     """Build the catalogue of a repository at time ``now``. ``days`` is the PITR window."""
-    found = restorable_ranges(contents, ArchivedBinlog(contents))
-    covered = union(reach.span for reach in found.values())
+    lineage, ranges = Lineage(contents), ranges_by_timeline(contents)
+    serving = {number: in_production(each.values(), *lineage.period(number)) for number, each in ranges.items()}
+    found = tuple(reach for each in serving.values() for reach in each)
+    covered = union(reach.span for reach in found)
     streaming = _streaming(contents, now)
-    gaps = _gaps(contents, covered, tuple(found.values()), streaming, now - days * DAY, now)
+    gaps = _gaps(contents, covered, found, streaming, now - days * DAY, now)
     first = min((span.start for span in (*covered, *_expired_ranges(contents, now - days * DAY))), default=None)
     return Catalogue(
         cluster=contents.cluster,
@@ -125,11 +158,29 @@ def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
         promise=_pitr_window(days, first, gaps, streaming, now),
         covered=covered,
         gaps=gaps,
-        fulls=tuple(_entry(full, found.get(full.name)) for full in _in_order(contents.fulls)),
+        fulls=tuple(_entry(full, lineage.of_backup(full), ranges) for full in _in_order(contents.fulls)),
         stream=streaming,
         damages=contents.damages,
         failed=contents.failed,
         offsite=contents.offsite,
+        timeline=lineage.current,
+        timelines=tuple(_timeline_entry(lineage, number, each) for number, each in serving.items()),
+    )
+
+
+def _timeline_entry(lineage: Lineage, number: int, ranges: Sequence[RestorableRange]) -> TimelineEntry:
+    timeline, successor = lineage.timelines[number], lineage.successor(number)
+    own = (lineage.streamed(number) | successor.discarded) - timeline.base if successor else EMPTY
+    return TimelineEntry(
+        number=number,
+        parent=timeline.parent,
+        start=timeline.at if timeline.parent else None,
+        end=successor.at if successor else None,
+        restored_to=timeline.restored_to or None,
+        skipped=len(timeline.skipped),
+        discarded=len(own - lineage.timelines[lineage.current].base),
+        inferred=timeline.inferred,
+        covered=union(reach.span for reach in ranges),
     )
 
 
@@ -137,7 +188,8 @@ def _in_order(fulls: Sequence[FullBackup]) -> list[FullBackup]:
     return sorted(fulls, key=lambda full: (full.manifest.finished_at, full.name))
 
 
-def _entry(full: FullBackup, reach: Optional[RestorableRange]) -> BackupEntry:
+def _entry(full: FullBackup, timeline: int, ranges: Mapping[int, Mapping[str, RestorableRange]]) -> BackupEntry:
+    spans = {number: each[full.name].span for number, each in ranges.items() if full.name in each}
     manifest = full.manifest
     last = max(full.proofs, key=lambda proof: proof.at, default=None)
     return BackupEntry(
@@ -147,11 +199,13 @@ def _entry(full: FullBackup, reach: Optional[RestorableRange]) -> BackupEntry:
         server_version=manifest.server_version,
         finished_at=manifest.finished_at,
         size=manifest.size,
-        start=reach.span.start if reach else None,
-        end=reach.span.end if reach else None,
+        start=min((span.start for span in spans.values()), default=None),
+        end=max((span.end for span in spans.values()), default=None),
         proven_at=full.proven_at,
         verdict=last.verdict if last else "",
         problem=full.problem,
+        timeline=timeline,
+        serves=tuple(spans),
     )
 
 

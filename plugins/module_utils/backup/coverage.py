@@ -20,6 +20,7 @@ from .lineage import Lineage
 
 _RESET = "the source's binlog was reset: since then the same GTIDs identify other transactions"
 _ERRANT = "the backup contains transactions that the next primary never received"
+_NOT_ARCHIVED = "the binlog that follows the full backup is not archived"
 _RESTORE_FILE_HINT = "Restore that file from the off-site copy to close the gap."
 
 
@@ -340,7 +341,8 @@ class ArchivedBinlog:
         too_old = files[first].previous_unknown and full.manifest.started_at < history.began
         last, until = (-1, 0.0) if too_old else history.forward(held, first)
         if last < 0:
-            why = files[first].lost or files[first].gap or "the binlog that follows the full backup is not archived"
+            fork = next((file.gap for file in files[:first] if file.boundary and not file.before <= held), "")
+            why = files[first].lost or files[first].gap or fork or _NOT_ARCHIVED
             return RestorableRange(span, why, _RESTORE_FILE_HINT if files[first].lost else "")
         span = TimeRange(taken, max(span.end, until))
         if last + 1 == len(files):
@@ -416,6 +418,26 @@ def _discard_unacknowledged(files: list[_BinlogFile], alone: GtidSet) -> None:
 def restorable_ranges(contents: Contents, stream: ArchivedBinlog) -> Mapping[str, RestorableRange]:
     """Return the restorable range of each restorable full backup that serves the stream's timeline, by name."""
     return {full.name: stream.reach(full) for full in contents.fulls if not full.problem and stream.serves(full)}
+
+
+def ranges_by_timeline(contents: Contents) -> Mapping[int, Mapping[str, RestorableRange]]:
+    """Return ``restorable_ranges`` for each timeline."""
+    return {n: restorable_ranges(contents, ArchivedBinlog(contents, n)) for n in Lineage(contents).timelines}
+
+
+def in_production(found: Iterable[RestorableRange], start: float, end: float) -> tuple[RestorableRange, ...]:
+    """Limit the ranges of a timeline to the period in which it was in production."""
+    clipped = ((reach, clip(reach.span, start, end)) for reach in found)
+    return tuple(
+        dataclasses.replace(reach, span=span) if span.end < end else RestorableRange(span)
+        for reach, span in clipped
+        if span is not None
+    )
+
+
+def current_backups(contents: Contents) -> tuple[FullBackup, ...]:
+    """Return the full backups that are a past state of the cluster in production."""
+    return tuple(filter(ArchivedBinlog(contents).serves, contents.fulls))
 
 
 def union(found: Iterable[TimeRange]) -> tuple[TimeRange, ...]:

@@ -134,7 +134,3 @@ class Lineage:
         """Return whether a backup is a state of this timeline: its own, or an ancestor's from before the fork."""
         forks, gtids = self.forks(self.of_backup(full), number), full.manifest.gtids
         return forks is not None and all(gtids <= each.base and not gtids & each.skipped for each in forks)
-
-    def backups(self, number: int = 0) -> tuple[FullBackup, ...]:
-        """Return the backups that serve a timeline, by default the current one."""
-        return tuple(full for full in self._contents.fulls if self.serves(full, number or self.current))

@@ -5,6 +5,9 @@ Retention keeps the newest ``fulls`` full backups and everything needed to resto
 if both are set. It also always keeps the last backup that passed restore verification, the newest backup, the last
 backup before a gap in which the retention period starts, and all archived binlog that a retained backup needs.
 
+The rules on numbers of backups apply to the current timeline. A replaced timeline stays restorable until its end is
+``days`` old; without ``days``, until it is older than the retained backups. What the current one inherits stays.
+
 Days are counted back from the newest archived transaction, not from today. So nothing expires because archiving stops
 or a clock jumps.
 """
@@ -12,11 +15,12 @@ or a clock jumps.
 from __future__ import annotations
 
 import dataclasses
-from typing import Mapping, Sequence, Union
+import math
+from typing import Iterable, Mapping, Sequence, Union
 
 from ..refusal import Reason, Refusal
-from .contents import PASS, Contents
-from .coverage import ArchivedBinlog, TimeRange, restorable_ranges, uncovered_ranges, union
+from .contents import PASS, Contents, FullBackup
+from .coverage import ArchivedBinlog, TimeRange, ranges_by_timeline, uncovered_ranges, union
 from .index import Closed
 
 DAY = 86400.0
@@ -94,10 +98,23 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     if reasons:
         return Refusal.of(reasons)
     stream = ArchivedBinlog(contents)
-    found = {name: reach.span for name, reach in restorable_ranges(contents, stream).items()}
-    if not found:
+    spans = {
+        number: {name: reach.span for name, reach in each.items()}
+        for number, each in ranges_by_timeline(contents).items()
+    }
+    current = spans[stream.timeline]
+    if not current:
         return Plan((), (), {})
-    kept = _retained(contents, found, policy, now)
+    kept = _retained(contents, current, policy)
+    start = min(now, _newest(contents, current)) - policy.days * DAY
+    if not policy.days:
+        start = min(current[name].start for name in kept)
+    # The current timeline comes first, so that the others reuse its backups.
+    live = [number for number in reversed(spans) if stream.lineage.period(number)[1] >= start]
+    for number in live if policy.days else live[1:]:
+        days = policy.days or math.ceil((now - start) / DAY)
+        _retain_period(contents, spans[number], start, now, f"{days:g} days", kept)
+    found = _overall_spans(spans.values())
     oldest = min(found[name].start for name in kept)
     for full in contents.fulls:
         if full.problem and full.manifest.finished_at >= oldest:
@@ -108,33 +125,52 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
         if full.name not in kept
     ]
     retained = [full for full in contents.fulls if full.name in kept and not full.problem]
-    return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained), kept)
+    return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained, live), kept)
 
 
-def _retained(contents: Contents, found: Mapping[str, TimeRange], policy: Policy, now: float) -> dict[str, str]:
-    """Return the restorable full backups to retain, each with the reason. At least one is always retained."""
-    usable = [full for full in contents.fulls if full.name in found]
-    usable.sort(key=lambda full: (found[full.name].start, full.name), reverse=True)
+def _overall_spans(timelines: Iterable[Mapping[str, TimeRange]]) -> dict[str, TimeRange]:
+    """Return the range of each backup over all timelines that it serves."""
+    found: dict[str, TimeRange] = {}
+    for spans in timelines:
+        for name, span in spans.items():
+            other = found.get(name, span)
+            found[name] = TimeRange(min(span.start, other.start), max(span.end, other.end))
+    return found
+
+
+def _retained(contents: Contents, found: Mapping[str, TimeRange], policy: Policy) -> dict[str, str]:
+    """Return the full backups to retain whatever their age, each with the reason. There is at least one."""
+    usable = _newest_first(contents, found)
     kept = {full.name: f"one of the newest {policy.fulls}" for full in usable[: policy.fulls]}
     kept.setdefault(usable[0].name, "the newest one")
     proven = [full for full in usable if full.proven_at is not None]
     proven = proven or [full for full in usable if any(proof.verdict == PASS for proof in full.proofs)]
     if proven:
         kept.setdefault(proven[0].name, "the last one that passed restore verification")
-    if policy.days:
-        start = min(now, _newest(contents, found)) - policy.days * DAY
-        for full in usable:
-            span = found[full.name]
-            if span.start >= start or start <= full.manifest.finished_at <= now:
-                kept.setdefault(full.name, f"younger than {policy.days:g} days")
-            elif full.name not in kept and _adds_coverage(span, union(found[name] for name in kept), start):
-                kept[full.name] = f"needed for PITR within the last {policy.days:g} days"
-        base = next((full for full in usable if found[full.name].start <= start), None)
-        reached = any(found[name].start <= start <= found[name].end for name in kept)
-        if base is not None and contents.epochs and not reached:
-            # A gap may close: a lost file is restored, or another source sends what the first had purged.
-            kept.setdefault(base.name, f"the last one before the gap in which the last {policy.days:g} days begin")
     return kept
+
+
+def _retain_period(
+    contents: Contents, found: Mapping[str, TimeRange], start: float, now: float, period: str, kept: dict[str, str]
+) -> None:
+    """Add to ``kept`` the backups that one timeline needs for PITR from ``start`` on. ``period``: for the reasons."""
+    usable = _newest_first(contents, found)
+    for full in usable:
+        span = found[full.name]
+        if span.start >= start or start <= full.manifest.finished_at <= now:
+            kept.setdefault(full.name, f"younger than {period}")
+        elif full.name not in kept and _adds_coverage(span, union(found[n] for n in kept if n in found), start):
+            kept[full.name] = f"needed for PITR within the last {period}"
+    base = next((full for full in usable if found[full.name].start <= start), None)
+    reached = any(found[name].start <= start <= found[name].end for name in kept if name in found)
+    if base is not None and contents.epochs and not reached:
+        # A gap may close: a lost file is restored, or another source sends what the first had purged.
+        kept.setdefault(base.name, f"the last one before the gap in which the last {period} begin")
+
+
+def _newest_first(contents: Contents, found: Mapping[str, TimeRange]) -> list[FullBackup]:
+    usable = [full for full in contents.fulls if full.name in found]
+    return sorted(usable, key=lambda full: (found[full.name].start, full.name), reverse=True)
 
 
 def _newest(contents: Contents, found: Mapping[str, TimeRange]) -> float:

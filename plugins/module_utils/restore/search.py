@@ -4,6 +4,9 @@ and how many transactions followed.
 
 Results are ordered oldest first. Statements are always found. Finding the tables of row events requires decompressing
 the transaction, so in a large range of binlogs small transactions are skipped unless ``thorough`` is set.
+
+A search covers the history of one timeline, so that a transaction that a rollback discarded is not taken for the cause
+of the present state.
 """
 
 from __future__ import annotations
@@ -17,7 +20,8 @@ from collections import deque
 from typing import Iterable, Iterator, NamedTuple, Optional
 
 from ..backup import file_codec
-from ..backup.index import Closed
+from ..backup.coverage import ArchivedBinlog
+from ..backup.lineage import Lineage
 from ..backup.repository import Repository
 from ..backup.stream.partial_binlog import received
 from ..binlog import events
@@ -31,8 +35,11 @@ from ..binlog.transaction_scanner import ScannedTransaction, TransactionScanner
 from ..coerce import utc
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
+from ..refusal import Reason, Refusal
 from . import wait_for_archiver
 from .changed_rows import RowChanges, TransactionReader, summarize_changes
+from .target import Moment, Newest
+from .timeline_choice import choose_timeline
 from .timestamps import parse
 
 SMALL_TRANSACTION = 8 << 10
@@ -108,19 +115,32 @@ class Match:
 
 
 def run_search(
-    directory: str, key_file: str, table: Optional[str], since: Optional[str], until: Optional[str], *, thorough: bool
+    directory: str,
+    key_file: str,
+    table: Optional[str],
+    since: Optional[str],
+    until: Optional[str],
+    *,
+    thorough: bool,
+    timeline: int = 0,
 ) -> dict[str, object]:
     """Run a search from module options. Return the matches and whether every transaction was examined.
 
-    :raises HaError: ``restore_target_unclear``; see also ``search``.
+    :param timeline: 0 for the one that was in production at ``until``, or else the current one.
+    :raises HaError: ``restore_target_unclear``, ``timeline_unknown``; see also ``search``.
     """
     criteria = SearchCriteria(
         parse_table_name(table) if table else None, parse(since) if since else 0, parse(until) if until else _FOREVER
     )
-    files = list(_files(Repository.open(directory), criteria))
+    repository = Repository.open(directory)
+    contents = wait_for_archiver.read(repository)
+    chosen = choose_timeline(Lineage(contents), Newest() if timeline else Moment(criteria.until), timeline)
+    if isinstance(chosen, Reason):
+        raise Refusal((chosen,)).as_error()
+    files = list(_files(repository, ArchivedBinlog(contents, chosen), criteria))
     criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= THOROUGH_LIMIT)
     found = search(files, criteria, file_codec.read_key(key_file) if key_file else None)
-    return {"found": [each.as_result() for each in found], "thorough": criteria.thorough}
+    return {"found": [each.as_result() for each in found], "thorough": criteria.thorough, "timeline": chosen}
 
 
 def parse_table_name(text: str) -> TableName:
@@ -137,7 +157,7 @@ def parse_table_name(text: str) -> TableName:
 
 
 class File(NamedTuple):
-    """An archived binlog file. ``repeated``: its transactions that are also in an earlier file."""
+    """An archived binlog file. ``repeated``: its transactions that are in an earlier file, or not on the timeline."""
 
     path: str
     size: int
@@ -192,24 +212,23 @@ def search(files: Iterable[File], criteria: SearchCriteria, key: Optional[bytes]
     return [dataclasses.replace(each, after=number - position) for position, each in shown]
 
 
-def _files(repository: Repository, criteria: SearchCriteria) -> Iterator[File]:
-    """Yield the binlogs that may overlap the time range, in order.
+def _files(repository: Repository, stream: ArchivedBinlog, criteria: SearchCriteria) -> Iterator[File]:
+    """Yield the binlogs of a timeline that may overlap the time range, in order.
 
     After a change of source, the new source sends whole files, so some transactions appear twice.
     """
-    contents, seen = wait_for_archiver.read(repository), EMPTY
-    for entry in contents.entries:
-        if not isinstance(entry, Closed) or (entry.epoch, entry.file) in contents.removed:
-            continue
-        repeated, seen = entry.gtids & seen, seen | entry.gtids
-        in_range = entry.transactions and entry.last >= criteria.since and entry.first <= criteria.until
-        if in_range and (entry.epoch, entry.stored) not in contents.absent:
-            yield File(os.path.join(repository.stream, entry.epoch, entry.stored), entry.size, True, repeated)
-    status = contents.status
-    if status is not None and status.file:
-        path = received(os.path.join(repository.stream, status.epoch), status.file)
-        if os.path.exists(path):
-            yield File(path, status.position, False, seen - (status.previous or EMPTY))
+    seen, skipped = EMPTY, stream.lineage.skipped(stream.timeline)
+    status = stream.lineage.status(stream.timeline)
+    for file in stream.files():
+        entry = file.entry
+        if entry is not None:
+            repeated, seen = entry.gtids & (seen | skipped | file.without), seen | (entry.gtids - file.without)
+            if entry.transactions and entry.last >= criteria.since and entry.first <= criteria.until:
+                yield File(os.path.join(repository.stream, entry.epoch, entry.stored), entry.size, True, repeated)
+        elif status is not None and status.file:
+            path = received(os.path.join(repository.stream, status.epoch), status.file)
+            if os.path.exists(path):
+                yield File(path, status.position, False, seen - (status.previous or EMPTY))
 
 
 # --- statements ------------------------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@ from ...errors import HaError
 from ...gtid import EMPTY, GtidSet, union
 from ...server.state import Member
 from .. import repository_reader
+from ..coverage import current_backups
 from ..file_codec import FileCodec
 from ..index import RESET, Closed, Epoch
 from ..lineage import Lineage
@@ -50,7 +51,7 @@ def archive_remaining(
     entries = lineage.entries(lineage.current)
     missing = union(entry.missing for entry in entries if isinstance(entry, Epoch)) & source.executed
     missing -= union(entry.gtids for entry in entries if isinstance(entry, Closed))
-    return missing - union(full.manifest.gtids for full in lineage.backups() if not full.problem)
+    return missing - union(full.manifest.gtids for full in current_backups(contents) if not full.problem)
 
 
 class _FinalArchiver(BinlogArchiver):

@@ -75,7 +75,8 @@ class BinlogArchiver:
         self._reconnect = threading.Event()
         self._source: Optional[Member] = None
         self._admission = Admission()
-        self._complete_at = 0.0
+        self._complete_at: dict[str, float] = {}
+        """The newest epoch, and the last time at which its source had nothing more to send."""
         self._status_written_at = 0.0
         self._last_message = ""
         self._status_failing = False
@@ -236,9 +237,11 @@ class BinlogArchiver:
 
     def _write_status(self, archive: Archive, state: str, *, idle: bool = False, message: str = "") -> None:
         self._status_written_at = time.monotonic()
-        found = status.of(archive, state, complete_at=self._complete_at)
         if idle:
-            self._complete_at = found.at
+            self._complete_at = {archive.epoch: time.time()}
+        elif archive.epoch not in self._complete_at:
+            self._complete_at = {archive.epoch: status.last_complete_at(self._repository, archive.epoch)}
+        found = status.of(archive, state, complete_at=self._complete_at[archive.epoch])
         lag = None if state != STREAMING else 0.0 if idle else max(found.at - archive.durable_at / 1e6, 0.0)
         source = self._source.name if self._source else ""
         try:

@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import json
 import os
 import time
 from typing import Optional
@@ -60,6 +62,15 @@ def of(archive: Archive, state: str, *, complete_at: float) -> Status:
 
 def path_of(repository: Repository) -> str:
     return os.path.join(repository.stream, STATUS)
+
+
+def last_complete_at(repository: Repository, epoch: str) -> float:
+    """Return ``complete_at`` of the status that an earlier process wrote in this epoch; 0 without one."""
+    with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
+        with open(path_of(repository), encoding="utf-8") as file:
+            found = json.load(file)
+        return float(found["complete_at"]) if found["epoch"] == epoch else 0.0
+    return 0.0
 
 
 def write(repository: Repository, status: Status) -> None:

@@ -69,7 +69,7 @@ def verify(
     removed = {(each.epoch, each.file) for each in entries if isinstance(each, Removed)}
     closed = [each for each in entries if isinstance(each, Closed) and (each.epoch, each.file) not in removed]
     found = Verified()
-    problems = list(_missing_between(closed))
+    problems = list(_missing_between([each for each in entries if isinstance(each, Closed)], removed))
     for number, entry in enumerate(closed, 1):
         file_problems = list(_file(repository, entry, key))
         problems += file_problems
@@ -107,11 +107,14 @@ def verified(
     return {"files": found.files, "size": found.size, "transactions": found.transactions, "gtids": str(found.gtids)}
 
 
-def _missing_between(closed: list[Closed]) -> Iterator[Problem]:
-    """Check that, within an epoch, each file starts where the previous one ended."""
+def _missing_between(closed: list[Closed], removed: set[tuple[str, str]]) -> Iterator[Problem]:
+    """Check that, within an epoch, each file starts where the previous one ended.
+
+    ``closed`` includes the removed files: retention may keep those before a fork, and remove later ones.
+    """
     for before, after in zip(closed, closed[1:]):
         lacking = after.previous - (before.previous | before.gtids)
-        if before.epoch == after.epoch and lacking:
+        if before.epoch == after.epoch and lacking and (before.epoch, before.file) not in removed:
             name = os.path.join(after.epoch, after.stored)
             yield Problem(
                 "transactions_missing", name, f"transactions are missing between {before.file} and this file: {lacking}"

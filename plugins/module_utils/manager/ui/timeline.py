@@ -11,7 +11,7 @@ from typing import Iterator, Mapping, Sequence
 from ...coerce import mapping, real, sequence, utc
 from ...html_frame import escape, icon
 from ...units import format_duration, format_size
-from . import backup_status
+from . import backup_status, backup_timelines
 from .formatting import age
 from .member_status import Fields
 
@@ -154,22 +154,44 @@ def _legend(words: Sequence[tuple[str, str]]) -> Iterator[str]:
 
 
 def list_of_fulls(cluster: Fields, now: float) -> str:
-    """Render the newest full backups, each with its PITR range and last restore verification."""
-    found = backup_status.fulls(backup_status.catalogue(cluster))[: -LISTED - 1 : -1]
+    """Render the timelines, and the newest full backups with their PITR range and last restore verification."""
+    catalogue = backup_status.catalogue(cluster)
+    found = backup_status.fulls(catalogue)[: -LISTED - 1 : -1]
     if not found:
-        return ""
+        return _list_of_timelines(catalogue)
     rows = "".join(
         f"<tr><td><b>{escape(full.get('name'))}</b>"
         f"<small>{escape(full.get('method'))} of {escape(full.get('source'))}, "
         f"MySQL {escape(full.get('server_version'))}</small></td><td>{_last_verified(full, now)}</td>"
-        f"<td>{_range(full)}</td><td class=number>{escape(format_size(full.get('size')))}</td></tr>"
+        f"<td>{_range(full)}{_timelines_served(catalogue, full)}</td>"
+        f"<td class=number>{escape(format_size(full.get('size')))}</td></tr>"
         for full in found
     )
     return (
+        f"{_list_of_timelines(catalogue)}"
         '<section><h2>Full backups</h2><div class="wide"><table><thead><tr><th>Name</th><th>Last verified</th>'
         f"<th>PITR range</th><th class=number>Size</th></tr></thead><tbody>"
         f"{rows}</tbody></table></div></section>"
     )
+
+
+def _list_of_timelines(catalogue: Fields) -> str:
+    rows = "".join(
+        f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in row)}</tr>" for row in backup_timelines.rows(catalogue)
+    )
+    if not rows:
+        return ""
+    headings = "".join(f"<th>{heading}</th>" for heading in backup_timelines.HEADINGS)
+    return (
+        f'<section><h2>Timelines</h2><div class="wide"><table><thead><tr>{headings}</tr></thead>'
+        f"<tbody>{rows}</tbody></table></div></section>"
+    )
+
+
+def _timelines_served(catalogue: Fields, full: Fields) -> str:
+    if not backup_timelines.is_forked(catalogue):
+        return ""
+    return f"<small>timelines: {escape(backup_timelines.of_backup(full))}</small>"
 
 
 def _range(full: Mapping[str, object]) -> str:

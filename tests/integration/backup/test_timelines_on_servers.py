@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Timelines on real servers. The scenarios are in ``rebuild_clusters.py``, which runs in one container."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+import scratch
+from containers import WITHOUT_SYNC
+
+ROOT = Path(__file__).resolve().parents[3]
+STORED = Path(os.environ.get("RELEASED_DATA", ROOT.parent / "shared/released")) / "stored-1e4ae68"
+
+pytestmark = pytest.mark.long
+
+
+def run_scenario(name, *options, prepare="true"):
+    container = f"timelines-{os.getpid()}-{name}"
+    scratch.docker(
+        *("run", "-d", "--name", container, "--network", "none", "-v", f"{ROOT}:{ROOT}:ro", *WITHOUT_SYNC, *options),
+        *("-e", f"PYTHONPATH={ROOT}/build/collections", "-e", "PYTHONPYCACHEPREFIX=/tmp/pyc"),
+        *("--rm", "--init", "--entrypoint", "sleep", scratch.image(), "1200"),
+    )
+    try:
+        scratch.docker("exec", container, "sh", "-c", f"{prepare} && chown -R mysql: /srv")
+        program = ["python3", str(Path(__file__).with_name("rebuild_clusters.py")), name]
+        command = ["docker", "exec", "--user", "mysql", container, *program]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+    finally:
+        scratch.docker("rm", "-f", "-v", container, check=False)
+
+
+def test_each_timeline_is_restored_after_two_rollbacks_and_one_by_hand():
+    done = run_scenario("fork_twice")
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_remaining_binlog_is_archived_from_a_replica_that_is_behind_or_ahead():
+    done = run_scenario("archive_from_replica")
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.skipif(not STORED.is_dir(), reason=f"{STORED} does not exist; set RELEASED_DATA")
+def test_repository_of_the_last_release_is_continued_by_a_new_timeline():
+    unpack = "tar xzf /stored/backup-repository.tgz -C /srv && install -m 0600 /stored/throwaway-test.key /srv/key"
+    done = run_scenario("continue_released", "-v", f"{STORED}:/stored:ro", prepare=unpack)
+    assert done.returncode == 0, done.stdout + done.stderr
