@@ -3,6 +3,7 @@
 #   -e mysql_ha_restore_table=shop.orders                 search the archived binlog for changes to that table
 #   -e mysql_ha_restore_before=<uuid:number>              restore to just before that transaction
 #   -e "mysql_ha_restore_until='2026-12-23 14:00:00'"     restore to that time (UTC)
+#   -e mysql_ha_restore_timeline=1                        restore or search a timeline that a rollback replaced
 #   -e mysql_ha_restore_state=absent                      remove the restored copy
 - name: Load the inventory variables
   hosts: all
@@ -32,6 +33,7 @@
         state: searched
         table: "{{ restore_table }}"
         since: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_since') or omit }}"
+        timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         thorough: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_thorough') }}"
         key_file: "{{ backup_key_file | default('', true) or omit }}"
       register: restore_searched
@@ -49,7 +51,8 @@
              + ['To restore a copy from just before one of these, add -e mysql_ha_restore_before=<uuid:number>',
                 'To restore only this table, run lossless.mysql_ha.recover_table with mysql_ha_restore_before and mysql_ha_restore_table.']
              if restore_searched.found
-             else ['Found no change to ' ~ restore_table ~ ' in the archived binlog. Run `mysql-ha backups` to see the period it covers.'] }}
+             else ['Found no change to ' ~ restore_table ~ ' in the archived binlog of timeline ' ~ restore_searched.timeline
+                   ~ '. Run `mysql-ha backups` to see the period it covers.'] }}
       when: restore_searched is not skipped
 
     - name: Create the directory for restored copies
@@ -73,6 +76,7 @@
         through: "{{ restore_through or omit }}"
         before: "{{ restore_before or omit }}"
         without: "{{ restore_without }}"
+        timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') or omit }}"
         replay: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_replay') }}"
         key_file: "{{ backup_key_file | default('', true) or omit }}"
@@ -98,7 +102,7 @@
       ansible.builtin.debug:
         msg:
           - >-
-            Restored a copy of {{ restore_made.restored.cluster }} as of {{ restore_made.restored.moment }} on
-            {{ inventory_hostname }}. Connect with:
+            Restored a copy of {{ restore_made.restored.cluster }} as of {{ restore_made.restored.moment }}
+            (timeline {{ restore_made.restored.timeline | default(1) }}) on {{ inventory_hostname }}. Connect with:
           - "sudo -u lossless-mysql-backup mysql --defaults-file={{ restore_made.restored.login }}"
       when: restore_made.restored | default({}) | length > 0

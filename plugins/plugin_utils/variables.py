@@ -185,6 +185,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_restore_before": Variable(values.text),
     "mysql_ha_restore_without": Variable(values.names(), []),
     "mysql_ha_restore_thorough": Variable(values.yes_no, False),
+    "mysql_ha_restore_timeline": Variable(values.number(0), 0),
     "mysql_ha_restore_backup": Variable(values.text),
     "mysql_ha_restore_replay": Variable(values.one_of("relay_logs", "mysqlbinlog"), "relay_logs"),
     "mysql_ha_verify_backup": Variable(values.text, "next"),

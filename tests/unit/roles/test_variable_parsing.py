@@ -101,6 +101,7 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_restore_before": "3e11fa47-71ca-11e1-9e33-c80aa9429562:4711",
     "mysql_ha_restore_without": ["3e11fa47-71ca-11e1-9e33-c80aa9429562:5-7:9"],
     "mysql_ha_restore_thorough": True,
+    "mysql_ha_restore_timeline": 2,
     "mysql_ha_restore_backup": "20261223T020000Z-clone",
     "mysql_ha_restore_replay": "mysqlbinlog",
     "mysql_ha_recover_action": "merge",
