@@ -8,7 +8,7 @@ import fcntl
 import json
 import os
 import time
-from typing import Any, Callable, Iterator, Optional, Sequence, TypeVar
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, TypeVar
 
 from .. import durable_file
 from ..coerce import real
@@ -137,21 +137,7 @@ class Reader:
     @staticmethod
     def _status(path: str) -> Status:
         with open(path, encoding="utf-8") as file:
-            found = json.load(file)
-        return Status(
-            at=_number(found["at"]),
-            state=str(found["state"]),
-            source=str(found.get("source") or ""),
-            epoch=str(found.get("epoch") or ""),
-            file=str(found.get("file") or ""),
-            durable=GtidSet.parse(found.get("durable") or ""),
-            durable_at=int(_number(found.get("durable_at") or 0)),
-            lag_s=None if found.get("lag_s") is None else _number(found["lag_s"]),
-            message=str(found.get("message") or ""),
-            previous=None if found.get("previous") is None else GtidSet.parse(found["previous"]),
-            position=int(_number(found.get("position") or 0)),
-            complete_at=_number(found.get("complete_at") or 0),
-        )
+            return parse_status(json.load(file))
 
     # --- full backups ------------------------------------------------------------------------------------------------
     def _fulls(self) -> Iterator[FullBackup]:
@@ -216,6 +202,24 @@ _TRANSFER_HINT = (
     "Run journalctl -u lossless-mysql-ha-custody.service on the backup host. Retention is blocked until then."
 )
 _RESTORE_HINT = "Restore that part from the off-site copy. Until then, retention removes nothing from this repository."
+
+
+def parse_status(found: Mapping[str, Any]) -> Status:
+    """Parse the archiver's status. :raises ValueError: also KeyError, TypeError and HaError."""
+    return Status(
+        at=_number(found["at"]),
+        state=str(found["state"]),
+        source=str(found.get("source") or ""),
+        epoch=str(found.get("epoch") or ""),
+        file=str(found.get("file") or ""),
+        durable=GtidSet.parse(found.get("durable") or ""),
+        durable_at=int(_number(found.get("durable_at") or 0)),
+        lag_s=None if found.get("lag_s") is None else _number(found["lag_s"]),
+        message=str(found.get("message") or ""),
+        previous=None if found.get("previous") is None else GtidSet.parse(found["previous"]),
+        position=int(_number(found.get("position") or 0)),
+        complete_at=_number(found.get("complete_at") or 0),
+    )
 
 
 def entries(path: str) -> Iterator[index.Entry]:

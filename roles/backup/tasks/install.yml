@@ -28,7 +28,8 @@
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: ca_client
-  when: not __backup_ca.stat.exists
+  # Before a restore there may be no database host to get it from.
+  when: not __backup_ca.stat.exists and not __backup_without_cluster | default(false)
 
 - name: Install | Install the library of the services
   ansible.builtin.include_role:

@@ -1,68 +1,50 @@
 ---
-# The retention user owns the repository, so it gets the remote's credentials for the duration of the download.
-- name: Off-site | Download the repository with temporary credentials
+# Variables: __backup_from (cluster, directory and remote) and __backup_download; see restore/download.py.
+- name: Off-site | Download from the off-site copy
   vars:
-    __backup_lent: "{{ __backup_configuration }}/offsite-bring"
+    __backup_lent: "{{ __backup_configuration }}/offsite-bring.conf"
+    __backup_request: >-
+      {{ __backup_from | combine({'bandwidth': backup_offsite_bandwidth | int, 'download': __backup_download}) }}
+    __backup_program:
+      - env
+      - PYTHONDONTWRITEBYTECODE=1
+      - PYTHONPATH={{ __backup_library }}
+      - "{{ backup_python }}"
+      - -m
+      - "{{ __backup_package | replace('.backup', '.restore') }}.download"
+    __backup_planned: "{{ __backup_download_plan.stdout | from_json }}"
+    __backup_is_mirror: "{{ __backup_download.mirror | default(false) }}"
   block:
-    - name: Off-site | Copy the remote's credentials for the retention user
-      ansible.builtin.copy:
-        src: "{{ backup_offsite_config }}"
-        remote_src: true
-        dest: "{{ __backup_lent }}.conf"
-        owner: "{{ __backup_remover }}"
-        group: root
-        mode: "0600"
-      diff: false
-
-    - name: Off-site | Write the download configuration
-      ansible.builtin.template:
-        src: offsite.json.j2
-        dest: "{{ __backup_lent }}.json"
-        owner: "{{ __backup_remover }}"
-        group: root
-        mode: "0600"
-      vars:
-        backup_offsite_config: "{{ __backup_lent }}.conf"
-
-    # A large repository takes hours. After a lost connection, run the playbook again to resume the download.
-    - name: Off-site | Run the download
+    # The rclone configuration can name commands, so rclone runs as that file's owner.
+    - name: Off-site | Find out what must be downloaded
       ansible.builtin.command:
-        argv: "{{ __backup_bring + (['--newest'] if backup_offsite_bring_back == 'newest' else []) }}"
-      vars:
-        __backup_bring:
-          - runuser
-          - --user={{ __backup_remover }}
-          - --group={{ __backup_reader }}
-          - --
-          - env
-          - PYTHONDONTWRITEBYTECODE=1
-          - PYTHONPATH={{ __backup_library }}
-          - "{{ backup_python }}"
-          - -m
-          - "{{ __backup_package }}.offsite.bring"
-          - --config={{ __backup_lent }}.json
-      async: 2592000
-      poll: 15
-      register: __backup_brought
-      changed_when: __backup_brought.rc == 0 and (__backup_brought.stdout | from_json).changed
+        argv: "{{ ['runuser', '--user=' ~ __backup_credentials_owner | default(__backup_copier), '--'] + __backup_program + ['--dry-run'] }}"
+        stdin: "{{ __backup_request | combine({'rclone_config': backup_offsite_config}) | to_json }}"
+        chdir: /
+      register: __backup_download_plan
+      changed_when: ansible_check_mode and __backup_download_plan.rc == 0 and __backup_planned.changed
+      failed_when: false
+      check_mode: false
 
-    - name: Off-site | Show the result of the download
+    - name: Off-site | Stop if the download is impossible
+      ansible.builtin.assert:
+        that: __backup_download_plan.rc == 0
+        fail_msg: "Cannot download the off-site copy: {{ __backup_download_plan.stderr | default('') or __backup_download_plan.msg }}"
+        quiet: true
+
+    - name: Off-site | Show what is to be downloaded
       ansible.builtin.debug:
-        msg: "{{ __backup_brought.stdout | from_json }}"
+        msg: >-
+          To download from {{ __backup_from.remote }} into {{ __backup_from.directory }}: {{ __backup_planned.size |
+          human_readable }}, with the full backups {{ __backup_planned.fulls | join(', ') or '(none)' }} and
+          {{ __backup_planned.files }} closed binlog files.{{ ' The repository there has no full backup, and is replaced.'
+          if __backup_planned.replaces | default(false) else '' }}
+      when: __backup_planned.changed
 
-    - name: Off-site | Give the off-site state directory to the off-site user
-      ansible.builtin.file:
-        path: "{{ backup_directory }}/offsite"
-        state: directory
-        recurse: true
-        owner: "{{ __backup_copier }}"
-        group: "{{ __backup_reader }}"
-      when: __backup_brought is changed  # noqa: no-handler - has to be before the services start
-  always:
-    - name: Off-site | Remove the temporary credentials
-      ansible.builtin.file:
-        path: "{{ __backup_lent }}.{{ __backup_item }}"
-        state: absent
-      loop: [conf, json]
-      loop_control:
-        loop_var: __backup_item
+    - name: Off-site | Run the download with temporary credentials
+      ansible.builtin.include_tasks: offsite_download_run.yml
+      when: __backup_planned.changed and not ansible_check_mode
+
+    - name: Off-site | Share the repository
+      ansible.builtin.include_tasks: offsite_hand_over.yml
+      when: not __backup_is_mirror and not ansible_check_mode

@@ -1,13 +1,22 @@
 ---
-- name: Off-site | Look for the timer
-  ansible.builtin.stat:
-    path: "{{ __backup_units }}/lossless-mysql-ha-offsite.timer"
-    get_checksum: false
-  register: __backup_offsite_timer
+- name: Off-site | Look for the units
+  ansible.builtin.find:
+    paths: "{{ __backup_units }}"
+    patterns: [lossless-mysql-ha-offsite.timer, lossless-mysql-ha-offsite-binlog.service]
+  register: __backup_offsite_units
 
-- name: Off-site | Disable the timer
+- name: Off-site | Disable the units
   ansible.builtin.systemd_service:
-    name: lossless-mysql-ha-offsite.timer
+    name: "{{ __backup_item }}"
     state: stopped
     enabled: false
-  when: __backup_offsite_timer.stat.exists
+  loop: "{{ __backup_offsite_units.files | map(attribute='path') | map('basename') }}"
+  loop_control:
+    loop_var: __backup_item
+
+# Otherwise its alerts would fire forever.
+- name: Off-site | Delete the status of the copy
+  ansible.builtin.file:
+    path: "{{ backup_directory }}/offsite/status.json"
+    state: absent
+  when: __backup_offsite_units.matched > 0

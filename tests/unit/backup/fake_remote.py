@@ -38,8 +38,9 @@ class Shelf:
             raise HaError("offsite_failed", "the connection broke")
         self.room -= 1
 
-    def listing(self) -> dict[str, int]:
-        found = [path for path in self.place.rglob("*") if path.is_file()]
+    def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
+        top = self.place / under
+        found = [path for path in top.rglob("*") if path.is_file() and path.relative_to(top).parts[0] not in without]
         return {path.relative_to(self.place).as_posix(): path.stat().st_size for path in found}
 
     def put(self, directory: str) -> None:

@@ -186,7 +186,7 @@ def test_newest_downloads_one_backup_and_later_binlog(
     assert new.fulls[0].end == pytest.approx(closed)
     # The new host continues the off-site copy.
     again = OffsiteCopy(Repository.open(str(tmp_path / "new")), remote_dir).run()
-    assert again["behind"] == 0 and again["copied"] == 1 and not again["troubles"]
+    assert again["behind"] == 0 and again["copied"] == 0 and not again["troubles"]
 
 
 def test_interrupted_download_resumes(
@@ -276,7 +276,7 @@ def test_unreachable_remote_keeps_last_known_status(
     known = read(local_repo).offsite
     assert known is not None and known.through > 0 and not known.trouble
 
-    def down() -> dict[str, int]:
+    def down(**_which: Any) -> dict[str, int]:
         raise HaError("offsite_failed", "no route")
 
     monkeypatch.setattr(remote_dir, "listing", down)

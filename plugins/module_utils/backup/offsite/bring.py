@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Download a repository from its off-site copy: ``python3 -m ...module_utils.backup.offsite.bring --config PATH``.
 
-With ``--newest``, only the newest full backup and the binlog after it are downloaded.
+With ``--newest``, only the newest full backup and the binlog after it are downloaded. A later download without it adds
+what was left off-site. Nothing is ever written to the remote.
 
 ``repository.json`` is written last. Until then the directory is not a repository and nothing can write to it, so the
 next run completes an interrupted download.
@@ -10,34 +11,57 @@ next run completes an interrupted download.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import shutil
 import sys
+import tempfile
 import time
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
+from typing import Any, Callable, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_size
-from .. import index, index_file, manifest
-from ..index import Entry, Epoch, Removed
+from .. import left_offsite, manifest, repository_reader
+from ..contents import Contents
+from ..index import Epoch
+from ..left_offsite import LeftOffsite
 from ..manifest import Manifest
-from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, unrelated_entries
-from ..repository_reader import REMOVED_LOG, check_names
-from . import config, names
-from .copy import holds_cluster
-from .download_plan import DownloadPlan, assemble_segments, path_of, plan_download
+from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository
+from ..repository_reader import REMOVED_LOG
+from . import config
+from .destination import DONE, Destination
+from .download_plan import Choose, DownloadPlan, every_backup, newest_backup, path_of, plan_download
 from .fetch_files import Fetcher
 from .local_inventory import INDEX_PATH
-from .plan import is_index_chain
 from .record import Record
 from .remote import Remote
+from .remote_contents import RemoteContents
 
-COMING, BEGUN, DONE = "coming", "bringing.json", "brought.json"
-"""In ``offsite/``: incomplete downloads, the marker of a started download, and the result of a finished one."""
+COMING = ".coming"
+"""The directory for incomplete files."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Wanted:
+    """What a download is for.
+
+    :param suffices: whether a repository needs nothing of what an earlier download left off-site.
+    :param accept_existing: a repository that was not downloaded is not an error.
+    :param mirror: the copy is another cluster's. It is not continued here, and every download brings it up to date.
+    """
+
+    choose: Choose
+    suffices: Callable[[Contents], bool]
+    accept_existing: bool = False
+    mirror: bool = False
+
+
+ALL = Wanted(every_backup, lambda _contents: False)
+NEWEST = Wanted(newest_backup, lambda _contents: True)
 
 
 class RepositoryDownload:
@@ -53,32 +77,24 @@ class RepositoryDownload:
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._repository = Repository(directory, cluster)
+        self._destination = Destination(self._repository)
         self._remote = remote
         self._report_progress = report_progress
         self._clock = clock
 
     def run(self, *, newest: bool = False) -> dict[str, Any]:
-        """Download the repository.
+        """Download everything, or the newest backup and the binlog after it; see ``download``."""
+        return self.download(NEWEST if newest else ALL)
 
-        :returns: what was downloaded; ``missing`` gives the reason for each file that could not be.
-        :raises HaError: ``repository_foreign``, ``offsite_target_used``: nothing was changed. ``offsite_empty``,
-            ``offsite_foreign``, ``offsite_damaged``, ``offsite_no_room``, ``offsite_failed``: run it again.
+    def download(self, wanted: Wanted, *, dry_run: bool = False) -> dict[str, Any]:
+        """Download the repository, or add to an earlier download.
+
+        :returns: what was or would be downloaded; ``missing`` gives the reason for each file that could not be.
+        :raises HaError: ``repository_foreign``, ``offsite_target_used``, ``offsite_empty``, ``offsite_foreign``,
+            ``offsite_damaged``: nothing was changed. ``offsite_no_room``, ``offsite_failed``: run it again.
         """
         try:
-            if os.path.lexists(self._path(IDENTITY)):
-                return {**self._previous_result(), "changed": False}
-            self._require_empty_target()
-            listed = self._list_remote()
-            self._begin()
-            with self._repository.writing(OFFSITE):
-                found = self._download(listed, newest)
-                durable_file.replace(self._path(OFFSITE, DONE), json.dumps(found) + "\n", mode=0o640).close()
-                # The rename below makes the directory a repository.
-                fault_points.reach("offsite:brought")
-                os.rename(self._path(OFFSITE, IDENTITY), self._path(IDENTITY))
-                durable_file.sync_directory(self._repository.directory)
-                shutil.rmtree(self._path(OFFSITE, COMING), ignore_errors=True)
-            return {**found, "changed": True}
+            return self._download(wanted, dry_run)
         except OSError as error:
             raise HaError(
                 "repository_unusable",
@@ -90,143 +106,192 @@ class RepositoryDownload:
     def _path(self, *parts: str) -> str:
         return os.path.join(self._repository.directory, *parts)
 
-    # --- the target directory ----------------------------------------------------------------------------------------
-    def _previous_result(self) -> dict[str, Any]:
-        Repository.open(self._repository.directory, self._repository.cluster)
-        with contextlib.suppress(FileNotFoundError), open(self._path(OFFSITE, DONE), encoding="utf-8") as file:
-            found: dict[str, Any] = json.load(file)
-            return found
-        raise self._target_not_empty("a repository")
+    def _download(self, wanted: Wanted, dry_run: bool) -> dict[str, Any]:
+        if not self._destination.is_repository():
+            self._destination.require_empty()
+            return self._download_anew(self._read_remote(), wanted, dry_run)
+        earlier = self._destination.earlier_result()
+        unchanged = {**self._result((), 0, {}), **earlier, "size": 0, "changed": False}
+        if wanted.mirror and earlier.get("mirror"):
+            there = self._read_remote()
+            if not there.index.startswith(self._destination.index()):
+                raise self._destination.not_empty("a download of another repository")
+            return self._download_anew(there, wanted, dry_run)
+        local, left = repository_reader.read(self._repository), left_offsite.read(self._repository)
+        if left and not wanted.suffices(local):
+            return self._add(self._read_remote(), local, left, wanted, dry_run)
+        if not (earlier or left or local.fulls or local.damages or wanted.mirror):
+            there = self._read_remote()
+            is_its_copy = there.index and self._destination.index().startswith(there.index)
+            if not is_its_copy and (there.index or there.contents().fulls):
+                return self._download_anew(there, wanted, dry_run, replace=True)
+        if earlier or left or wanted.accept_existing:
+            return unchanged
+        raise self._destination.not_empty("a repository")
 
-    def _require_empty_target(self) -> None:
-        """:raises HaError: ``offsite_target_used``."""
+    def _read_remote(self) -> RemoteContents:
+        with tempfile.TemporaryDirectory(prefix="mysql-ha-offsite-") as scratch:
+            there = RemoteContents(self._remote, self._repository.cluster, scratch)
+            with open(os.path.join(scratch, IDENTITY), "wb") as file:
+                file.write(there.identity)
+            Repository.open(scratch, self._repository.cluster)
+        return there
+
+    def _result(self, fulls: Sequence[str], files: int, missing: dict[str, str]) -> dict[str, Any]:
+        return {"cluster": self._repository.cluster, "fulls": list(fulls), "files": files, "missing": missing}
+
+    def _predict(self, there: RemoteContents, plan: DownloadPlan) -> dict[str, Any]:
+        size = self._size(there, plan)
+        found = self._result([full.name for full in plan.fulls], len(plan.files), there.missing)
+        return {**found, "size": size, "changed": bool(size)}
+
+    # --- a new repository --------------------------------------------------------------------------------------------
+    def _download_anew(
+        self, there: RemoteContents, wanted: Wanted, dry_run: bool, *, replace: bool = False
+    ) -> dict[str, Any]:
+        contents = there.contents()
+        predicted = self._predict(there, plan_download(contents, wanted.choose))
+        predicted.update(changed=True, replaces=replace, size=predicted["size"] + there.open_file.size)
+        if dry_run:
+            return predicted
+        set_aside = self._destination.set_aside(self._clock()) if replace else ""
+        self._destination.begin()
+        with self._repository.writing(OFFSITE):
+            fetcher = self._fetcher(there)
+            try:
+                if wanted.mirror:
+                    self._destination.prune(there.gone, there.entries)
+                found, left = self._fetch(there, contents, wanted.choose, fetcher)
+            finally:
+                self._record_checksums({**there.read, **fetcher.read})
+            self._write_metadata(there, left, fetcher)
+            found.update(missing={**there.missing, **found["missing"]}, set_aside=set_aside, mirror=wanted.mirror)
+            durable_file.replace(self._path(OFFSITE, DONE), json.dumps(found) + "\n", mode=0o640).close()
+            shutil.rmtree(self._path(COMING), ignore_errors=True)
+            fetcher.write(f"{OFFSITE}/{IDENTITY}", there.identity)
+            # The rename below makes the directory a repository.
+            fault_points.reach("offsite:brought")
+            os.rename(self._path(OFFSITE, IDENTITY), self._path(IDENTITY))
+            durable_file.sync_directory(self._repository.directory)
+        return {**predicted, **found}
+
+    def _write_metadata(self, there: RemoteContents, left: LeftOffsite, fetcher: Fetcher) -> None:
+        """Write the index and the logs exactly as the remote has them, so that the next upload continues them."""
+        for entry in there.entries:
+            if isinstance(entry, Epoch):
+                os.makedirs(self._path(STREAM, entry.name), mode=0o750, exist_ok=True)
+        there.open_file.write(self._repository, self._path(COMING))
+        for path, text in ((INDEX_PATH, there.index), (f"{FULL}/{REMOVED_LOG}", there.removed_log)):
+            if text:
+                fetcher.write(path, text)
+        left_offsite.write(self._repository, left)
+        self._sync(STREAM)
+        durable_file.sync_directory(self._path(FULL))
+
+    def _record_checksums(self, read: dict[str, str]) -> None:
+        """Record the checksums of the downloaded files, so that the next off-site copy need not read them back."""
+        with contextlib.closing(Record(self._repository)) as record:
+            record.add(read, self._clock())
+
+    # --- adding to an earlier download -------------------------------------------------------------------------------
+    def _add(
+        self, there: RemoteContents, local: Contents, left: LeftOffsite, wanted: Wanted, dry_run: bool
+    ) -> dict[str, Any]:
+        """Download backups that were left off-site. The services may be running."""
+        remote = there.contents()
+        known = {each.name for each in local.fulls} | {each.name for each in local.gone}
+        fulls = (*local.fulls, *(full for full in remote.fulls if full.name in left.fulls - known))
+        contents = dataclasses.replace(local, fulls=fulls, absent=local.absent & remote.absent)
+        predicted = self._predict(there, plan_download(contents, wanted.choose))
+        if dry_run:
+            return predicted
+        # The lock keeps retention from removing a backup whose binlog has yet to arrive.
+        with self._repository.writing(FULL):
+            found, still = self._fetch(there, contents, wanted.choose, self._fetcher(there))
+            self._sync(STREAM)
+            left_offsite.write(self._repository, LeftOffsite(left.fulls & still.fulls, left.files & still.files))
+            shutil.rmtree(self._path(COMING), ignore_errors=True)
+        return {**predicted, **found}
+
+    # --- backups and closed binlog files -----------------------------------------------------------------------------
+    def _fetcher(self, there: RemoteContents) -> Fetcher:
         top = self._repository.directory
-        if os.path.isdir(top) and not os.path.lexists(self._path(OFFSITE, BEGUN)):
-            others = unrelated_entries(top)
-            if others:
-                raise self._target_not_empty(", ".join(sorted(others)[:3]))
+        return Fetcher(self._remote, there.listed, top, self._path(COMING), self._report_progress)
 
-    def _begin(self) -> None:
-        if not os.path.lexists(self._path(OFFSITE, BEGUN)):
-            durable_file.make_directory(self._path(OFFSITE), mode=0o750)
-            durable_file.replace(self._path(OFFSITE, BEGUN), "{}\n", mode=0o640).close()
-        for area in (STREAM, FULL):
-            durable_file.make_directory(self._path(area), mode=0o750)
-
-    def _target_not_empty(self, what: str) -> HaError:
-        return HaError(
-            "offsite_target_used",
-            f"{self._repository.directory} is not empty: it contains {what}",
-            evidence={"directory": self._repository.directory},
-            next_step="Nothing was changed. Use an empty directory, or move its contents away.",
-        )
-
-    # --- the download ------------------------------------------------------------------------------------------------
-    def _list_remote(self) -> Mapping[str, int]:
-        """List the remote.
-
-        :raises HaError: ``offsite_empty``, ``offsite_foreign``; nothing has been written locally yet.
-        """
-        listed = {name: remote_size for name, remote_size in self._remote.listing().items() if names.is_safe_path(name)}
-        if not holds_cluster(self._remote, listed, self._repository.cluster):
-            raise HaError(
-                "offsite_empty",
-                "the remote path is empty",
-                next_step="Compare the remote and its path with the configuration of the old backup host.",
-            )
-        return listed
-
-    def _download(self, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
-        coming = self._path(OFFSITE, COMING)
-        fetcher = Fetcher(self._remote, listed, self._repository.directory, coming, self._report_progress)
-        try:
-            return self._download_chosen(fetcher, listed, newest)
-        finally:
-            self._record_checksums(fetcher.read)
-
-    def _download_chosen(self, fetcher: Fetcher, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
-        texts = fetcher.texts(filter(_is_metadata, listed))
-        fetcher.write(f"{OFFSITE}/{IDENTITY}", _newest_json(IDENTITY, texts))
-        Repository.open(self._path(OFFSITE), self._repository.cluster)
-        text = assemble_segments(INDEX_PATH, texts, lambda before, piece: is_index_chain(piece, _last_digest(before)))
-        entries = tuple(index.entries(text.decode().split("\n")[:-1]))
-        for entry in entries:
-            check_names(entry)
-        removed = _lines(f"{FULL}/{REMOVED_LOG}", texts)
-        if removed:
-            fetcher.write(f"{FULL}/{REMOVED_LOG}", removed)
-        gone = {json.loads(line)["name"] for line in removed.splitlines()}
+    def _fetch(
+        self, there: RemoteContents, contents: Contents, choose: Choose, fetcher: Fetcher
+    ) -> tuple[dict[str, Any], LeftOffsite]:
+        """Download the chosen backups and their binlog, and choose again after every damaged one."""
         missing: dict[str, str] = {}
-        manifests = {
-            found.name: (found, manifest_text)
-            for found, manifest_text in _manifests(texts, missing)
-            if found.name not in gone
-        }
+        fulls: dict[str, None] = {}
+        plan = plan_download(contents, choose)
         while True:
-            known = [found for found, _text in manifests.values()]
-            choice = plan_download(self._repository.cluster, entries, known, listed, newest=newest)
-            self._require_disk_space(choice, listed)
-            fulls = []
-            for full in choice.fulls:
-                errors = self._download_full(full, manifests[full.name][1], texts, fetcher)
-                missing.update(errors)
-                fulls += [] if errors else [full.name]
-            if fulls or not newest:
+            self._require_disk_space(self._size(there, plan))
+            # The binlog is first, so that a backup is never here without it.
+            wanted = {path_of(entry): entry.stored_sha256 for entry in plan.files if path_of(entry) not in missing}
+            errors = fetcher.files(wanted)
+            lost = {(entry.epoch, entry.stored) for entry in plan.files if path_of(entry) in errors}
+            damaged = set()
+            for full in plan.fulls:
+                failed = self._download_full(full, there, fetcher)
+                errors.update(failed)
+                if failed:
+                    damaged.add(full.name)
+                else:
+                    fulls[full.name] = None
+            missing.update(errors)
+            if not errors:
                 break
-            del manifests[choice.fulls[0].name]
-        missing.update(fetcher.files({path_of(entry): entry.stored_sha256 for entry in choice.files}))
-        self._write_index(text, entries, choice)
-        files = sum(path_of(entry) not in missing for entry in choice.files)
-        return {"cluster": self._repository.cluster, "fulls": fulls, "files": files, "missing": missing}
+            usable = tuple(full for full in contents.fulls if full.name not in damaged)
+            contents = dataclasses.replace(contents, fulls=usable, absent=contents.absent | lost)
+            try:
+                plan = plan_download(contents, choose)
+            except HaError as error:
+                if fulls:
+                    break
+                error.message += "".join(f"; {path}: {why}" for path, why in sorted(missing.items())[:3])
+                raise
+        left = LeftOffsite(
+            frozenset(full.name for full in contents.fulls if not self._has(FULL, full.name, manifest.MANIFEST)),
+            frozenset((entry.epoch, entry.file) for entry in plan.left if not self._has(path_of(entry))),
+        )
+        return self._result(tuple(fulls), sum(path_of(entry) not in missing for entry in plan.files), missing), left
 
-    def _download_full(
-        self, full: Manifest, manifest_text: bytes, texts: Mapping[str, bytes], fetcher: Fetcher
-    ) -> dict[str, str]:
+    def _has(self, *parts: str) -> bool:
+        return os.path.lexists(self._path(*parts))
+
+    def _download_full(self, full: Manifest, there: RemoteContents, fetcher: Fetcher) -> dict[str, str]:
         """Download one full backup. Return the files that failed; if there are any, the whole backup is discarded."""
         top = f"{FULL}/{full.name}"
-        if os.path.lexists(self._path(top, manifest.MANIFEST)):
+        if self._has(top, manifest.MANIFEST):
             return {}
         self._report_progress(f"{full.name}: {format_size(full.size)}")
         errors = fetcher.files({f"{top}/{file.path}": file.sha256 for file in full.files})
         if errors:
             shutil.rmtree(self._path(top), ignore_errors=True)
             return errors
-        for directory in json.loads(_newest_json(f"{top}/{names.DIRECTORIES}", texts) or b"[]"):
-            if names.is_safe_path(directory):
-                os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
-        proofs = _lines(f"{FULL}/{manifest.proofs_of(full.name)}", texts)
+        for directory in there.empty_directories(full.name):
+            os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
+        proofs = there.proofs(full.name)
         if proofs:
             fetcher.write(f"{FULL}/{manifest.proofs_of(full.name)}", proofs)
         self._sync(top)
-        fetcher.write(f"{top}/{manifest.MANIFEST}", manifest_text)
+        fetcher.write(f"{top}/{manifest.MANIFEST}", there.manifest_text(full.name))
         durable_file.sync_directory(self._path(top))
         return {}
-
-    def _write_index(self, text: bytes, entries: Sequence[Entry], choice: DownloadPlan) -> None:
-        """Write the original index, and mark the files that are not downloaded as removed."""
-        for entry in entries:
-            if isinstance(entry, Epoch):
-                os.makedirs(self._path(STREAM, entry.name), mode=0o750, exist_ok=True)
-        if text:
-            durable_file.replace(self._path(INDEX_PATH), text.decode(), mode=0o640).close()
-        if choice.dropped:
-            now = self._clock()
-            index_file.append(self._repository, [Removed(entry.epoch, entry.file, now) for entry in choice.dropped])
-        self._sync(STREAM)
 
     def _sync(self, part: str) -> None:
         for parent, _directories, _files in os.walk(self._path(part)):
             durable_file.sync_directory(parent)
 
-    def _require_disk_space(self, choice: DownloadPlan, listed: Mapping[str, int]) -> None:
+    def _size(self, there: RemoteContents, plan: DownloadPlan) -> int:
+        """Return the size of the planned files that are not here yet."""
+        paths = [f"{FULL}/{full.name}/{file.path}" for full in plan.fulls for file in full.files]
+        paths += [path_of(entry) for entry in plan.files]
+        return sum(there.size_of(path) for path in paths if not self._has(path))
+
+    def _require_disk_space(self, needed: int) -> None:
         """:raises HaError: ``offsite_no_room``."""
-        paths = [f"{FULL}/{full.name}/{file.path}" for full in choice.fulls for file in full.files]
-        paths += [path_of(entry) for entry in choice.files]
-        needed = 0
-        for path in paths:
-            copies = names.copies(path, listed)
-            if copies and not os.path.lexists(self._path(path)):
-                needed += listed[copies[0]]
         free = shutil.disk_usage(self._repository.directory).free
         if needed > free:
             raise HaError(
@@ -234,65 +299,9 @@ class RepositoryDownload:
                 f"the download needs {format_size(needed)},"
                 f" but {self._repository.directory} has only {format_size(free)} free",
                 evidence={"bytes": needed, "free": free},
-                next_step="Free up disk space, or download only the newest full backup (--newest).",
+                next_step="Free up disk space, or download only the newest full backup"
+                " (-e backup_offsite_bring_back=newest, or --newest).",
             )
-
-    def _record_checksums(self, read: Mapping[str, str]) -> None:
-        """Record the checksums of the downloaded files, so that the next off-site copy need not read them back."""
-        record = Record(self._repository)
-        try:
-            record.add(read, self._clock())
-        finally:
-            record.close()
-
-
-def _is_metadata(name: str) -> bool:
-    """Return whether a remote file is metadata that describes other files."""
-    path = name.partition("~")[0]
-    in_full = path.startswith(f"{FULL}/") and path.count("/") == 2
-    describes_backup = in_full and path.endswith((f"/{manifest.MANIFEST}", f"/{names.DIRECTORIES}"))
-    return path == IDENTITY or describes_backup or names.parse_segment(name) is not None
-
-
-def _newest_json(path: str, texts: Mapping[str, bytes]) -> bytes:
-    """Return the newest valid copy of a JSON file (a truncated upload is repeated), or b"" if there is none."""
-    for name in names.copies(path, texts):
-        with contextlib.suppress(ValueError):
-            json.loads(texts[name])
-            return texts[name]
-    return b""
-
-
-def _manifests(texts: Mapping[str, bytes], errors: dict[str, str]) -> Iterator[tuple[Manifest, bytes]]:
-    """Yield each manifest with its text. Unreadable ones are added to ``errors``."""
-    paths = {name.partition("~")[0] for name in texts if name.partition("~")[0].endswith(f"/{manifest.MANIFEST}")}
-    for path in sorted(paths):
-        manifest_text = _newest_json(path, texts)
-        try:
-            found = manifest.parse(manifest_text.decode())
-        except HaError as error:
-            errors[path] = error.message
-            continue
-        if path == f"{FULL}/{found.name}/{manifest.MANIFEST}":
-            yield found, manifest_text
-        else:
-            errors[path] = f"it is the manifest of {found.name}"
-
-
-def _lines(path: str, texts: Mapping[str, bytes]) -> bytes:
-    return assemble_segments(path, texts, lambda _before, piece: _are_json(piece))
-
-
-def _are_json(piece: bytes) -> bool:
-    try:
-        return all(isinstance(json.loads(line), dict) for line in piece.splitlines()) and piece.endswith(b"\n")
-    except ValueError:
-        return False
-
-
-def _last_digest(text: bytes) -> str:
-    """Return the checksum that the next index line must record."""
-    return index.digest(text[:-1].rpartition(b"\n")[2].decode()) if text else ""
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:

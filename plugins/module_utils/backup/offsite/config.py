@@ -11,6 +11,7 @@ from ...config_file import NUMBER, Document, Kind, read_private
 from .remote import Rclone
 
 PATH = "/etc/lossless-mysql-ha/backup/offsite.json"
+MIN_RPO = 10
 
 _MISSING_HINT = (
     "Run the backup role with backup_offsite_remote, or create the file for the service's user with mode 0600."
@@ -22,13 +23,18 @@ _REMOTE_PATH = re.compile(r"[\w.+@-][\w.+@ -]*:[^\0\r\n]*")
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``again``: seconds after which an uploaded file is read back and verified again; 0: never."""
+    """``again``: seconds after which an uploaded file is read back and verified again; 0: never.
+
+    ``rpo``: seconds by which the off-site binlog may lag; 0: the open binlog file is not copied.
+    """
 
     cluster: str
     directory: str
     place: str
     remote: Rclone
     again: float
+    rclone_config: str
+    rpo: float
 
 
 _REQUIRED: Mapping[str, Kind] = {"cluster": str, "directory": str, "remote": str, "rclone_config": str}
@@ -37,6 +43,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "transfers": (int, 8),
     "bandwidth": (int, 0),
     "read_again_days": (NUMBER, 0),
+    "rpo": (NUMBER, 0),
 }
 
 
@@ -46,7 +53,17 @@ def load(path: str) -> Config:
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line.
     """
     document = Document(read_private(path, _MISSING_HINT), path, _NEXT_STEP)
-    values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
+    found = parse(document, document.data)
+    read_private(found.rclone_config, _RCLONE_CONFIG_HINT)
+    return found
+
+
+def parse(document: Document, given: Mapping[str, Any]) -> Config:
+    """Validate the keys ``given`` of a document.
+
+    :raises HaError: ``config_invalid``.
+    """
+    values = document.fields(given, (), _REQUIRED, _OPTIONAL)
     document.require_absolute(values, "directory", "rclone_config")
     if not _REMOTE_PATH.fullmatch(values["remote"]):
         # Never echo the value. A connection string contains secrets, and is refused because it would appear in the
@@ -55,7 +72,8 @@ def load(path: str) -> Config:
     for key, minimum in (("transfers", 1), ("bandwidth", 0), ("read_again_days", 0)):
         if values[key] < minimum:
             raise document.invalid((key,), f"{key} must be at least {minimum}")
-    read_private(values["rclone_config"], _RCLONE_CONFIG_HINT)
+    if values["rpo"] and not MIN_RPO <= values["rpo"] <= 86400:
+        raise document.invalid(("rpo",), f"rpo (backup_offsite_rpo) must be 0, or {MIN_RPO} to 86400 seconds")
     return Config(
         cluster=values["cluster"],
         directory=values["directory"],
@@ -68,4 +86,6 @@ def load(path: str) -> Config:
             bandwidth=values["bandwidth"],
         ),
         again=float(values["read_again_days"]) * 86400.0,
+        rclone_config=values["rclone_config"],
+        rpo=float(values["rpo"]),
     )

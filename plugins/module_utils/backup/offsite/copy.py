@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Copy a repository off-site, run by a timer: ``python3 -m ...module_utils.backup.offsite.copy --config PATH``.
 
-Remote files are never modified. The next run completes an interrupted one, based on the remote's listing.
+Remote files are never modified. The next run completes an interrupted one, based on the remote's listing. With an
+``rpo`` in the configuration, this copies the full backups and ``follow`` the binlog.
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
@@ -18,17 +20,22 @@ from ...errors import HaError
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_size
-from ..repository import IDENTITY, OFFSITE, Repository
+from ..repository import FULL, IDENTITY, OFFSITE, Repository
 from . import config, names
 from .fetch_files import digest
+from .increments import OPEN
 from .local_inventory import INDEX_PATH, LocalInventory
 from .plan import STEP_ITEMS, STEP_SIZE, Item, RemoteState, Step, is_index_chain, step
 from .record import Record
 from .remote import Remote
+from .status import StatusWriter
 
 ReportProgress = Callable[[str], None]
+BINLOG, FULLS = "binlog", "fulls"
+"""The parts of a copy. Different processes can upload them at the same time."""
+BINLOG_AREA = f"{OFFSITE}/{BINLOG}"
 OUTGOING = "outgoing"
-"""In ``offsite/``: the current upload batch, as symlinks with their remote names."""
+"""In ``offsite/`` and ``offsite/binlog/``: the current upload batch, as symlinks with their remote names."""
 
 
 class OffsiteCopy:
@@ -40,16 +47,75 @@ class OffsiteCopy:
         remote: Remote,
         *,
         again: float = 0.0,
+        rpo: float = 0.0,
         report_progress: ReportProgress = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """:param again: seconds after which an uploaded file is read back and verified again; 0: never."""
+        """:param again: seconds after which an uploaded file is read back and verified again; 0: never.
+        :param rpo: unless 0, the binlog is left to ``follow``.
+        """
         self._repository = repository
         self._remote = remote
         self._again = again
+        self._rpo = rpo
         self._report_progress = report_progress
         self._clock = clock
-        self._local = LocalInventory(repository)
+
+    def run(self) -> dict[str, Any]:
+        """Upload and verify everything that is not off-site yet; see ``Uploader.run``.
+
+        :raises HaError: also ``repository_busy``, ``repository_unusable``.
+        """
+        repository = self._repository
+        parts = (FULLS,) if self._rpo else (BINLOG, FULLS)
+        try:
+            with contextlib.ExitStack() as held:
+                for area in (OFFSITE, BINLOG_AREA)[: len(parts)]:
+                    durable_file.make_directory(os.path.join(repository.directory, area), mode=0o750)
+                    held.enter_context(repository.writing(area))
+                record = held.enter_context(contextlib.closing(Record(repository)))
+                status = StatusWriter(record, LocalInventory(repository), self._rpo, self._clock)
+                progress = self._report_progress
+                uploader = Uploader(repository, self._remote, status, parts, self._again, report_progress=progress)
+                try:
+                    return uploader.run()
+                except HaError as error:
+                    status.write(dict.fromkeys(parts, error.message))
+                    raise
+        except OSError as error:
+            raise unusable(repository, error) from error
+
+
+def unusable(repository: Repository, error: OSError) -> HaError:
+    return HaError(
+        "repository_unusable",
+        f"{error.filename or repository.directory}: {error.strerror}",
+        evidence={"directory": repository.directory},
+        next_step="Free up disk space, or run the playbook backup to correct the permissions. The copy then resumes.",
+    )
+
+
+class Uploader:
+    """Uploads the closed files of some parts of the copy. The caller holds the locks of those parts."""
+
+    def __init__(
+        self,
+        repository: Repository,
+        remote: Remote,
+        status: StatusWriter,
+        parts: Sequence[str],
+        again: float = 0.0,
+        *,
+        report_progress: ReportProgress,
+    ) -> None:
+        self._repository = repository
+        self._remote = remote
+        self._status = status
+        self._parts = parts
+        self._again = again
+        self._report_progress = report_progress
+        self._clock = status.clock
+        self._local = status.local
         self._remote_state = RemoteState({}, {})
         self._copied = self._size = 0
         self._damaged: dict[str, str] = {}
@@ -59,49 +125,41 @@ class OffsiteCopy:
 
         :returns: what was copied and the state of the remote; ``troubles``: problems that need an operator.
         :raises HaError: ``offsite_failed``, ``offsite_foreign``, ``offsite_ahead``, ``offsite_never_right``,
-            ``repository_busy``, ``rclone_missing``: the next run copies the rest.
+            ``rclone_missing``: the next run copies the rest.
+        :raises OSError:
         """
-        try:
-            durable_file.make_directory(self._path(OFFSITE), mode=0o750)
-            with self._repository.writing(OFFSITE):
-                record = Record(self._repository)
-                try:
-                    return self._run(record)
-                except HaError as error:
-                    self._write_status(record, error.message)
-                    raise
-                finally:
-                    record.close()
-        except OSError as error:
-            raise HaError(
-                "repository_unusable",
-                f"{error.filename or self._repository.directory}: {error.strerror}",
-                evidence={"directory": self._repository.directory},
-                next_step="Free up disk space or repair the file system; the next run resumes the copy.",
-            ) from error
-
-    def _run(self, record: Record) -> dict[str, Any]:
-        # Start from the last known state, in case the remote is unreachable.
-        self._remote_state = RemoteState(dict.fromkeys(record.read, 0), record.read)
+        record = self._status.record
+        self._list(record)
+        holds_cluster(self._remote, self._remote_state.listed, self._repository.cluster)
         self._local.refresh()
-        listed = self._remote.listing()
-        self._remote_state = RemoteState(listed, record.known(listed))
-        holds_cluster(self._remote, listed, self._repository.cluster)
         while self._next_batch(record):
-            self._write_status(record)
-            self._local.refresh()
-        if not self._troubles() and not self._local.standing(self._remote_state).behind:
-            record.whole_at = self._clock()
-        return {**self._write_status(record), "copied": self._copied, "size": self._size, "troubles": self._troubles()}
+            self._write_status()
+        found = self._write_status(finished=True)
+        return {**found, "copied": self._copied, "size": self._size, "troubles": self._troubles()}
+
+    def has_index(self) -> bool:
+        """Return whether the whole index is on the remote."""
+        return self._local.has_index(self._remote_state)
+
+    def _list(self, record: Record) -> None:
+        """List these parts of the remote, and forget the checksums of the files that it no longer has."""
+        skipped = (OPEN,) if FULLS in self._parts else (OPEN, FULL)
+        # The record is read first: the other process may add to both.
+        read = record.read
+        listed = self._remote.listing(without=skipped)
+        record.forget([n for n in read if n not in listed and (not listed or n.partition("/")[0] not in skipped)])
+        self._remote_state = RemoteState(listed, record.read)
 
     def _next_batch(self, record: Record) -> bool:
         """Upload or verify the next batch, and return whether there was one."""
-        found = step(self._local.upload_groups(self._remote_state), self._remote_state)
+        groups = self._local.upload_groups(self._remote_state, binlog=BINLOG in self._parts, fulls=FULLS in self._parts)
+        found = step(groups, self._remote_state)
         if found is not None:
             if self._verify_local(found) and (not found.new or self._upload(found)):
                 self._read_back(found, record)
             return True
-        old = record.before(self._clock() - self._again)[:STEP_ITEMS] if self._again else []
+        due = record.before(self._clock() - self._again) if self._again else []
+        old = [name for name in due if name in self._remote_state.read][:STEP_ITEMS]
         total = 0
         for number, name in enumerate(old):
             total += self._remote_state.listed[name]
@@ -135,7 +193,7 @@ class OffsiteCopy:
 
     def _upload(self, found: Step) -> bool:
         """Upload a batch. Return False if retention removed one of its files meanwhile."""
-        outgoing = self._path(OFFSITE, OUTGOING)
+        outgoing = self._path(OFFSITE if FULLS in self._parts else BINLOG_AREA, OUTGOING)
         shutil.rmtree(outgoing, ignore_errors=True)
         for name in found.new:
             item, path = found.items[name], os.path.join(outgoing, name)
@@ -151,8 +209,7 @@ class OffsiteCopy:
         except HaError:
             if all(os.path.exists(os.path.join(outgoing, name)) for name in found.new):
                 raise
-            listed = self._remote.listing()
-            self._remote_state = RemoteState(listed, self._remote_state.read)
+            self._list(self._status.record)
             return False
         finally:
             shutil.rmtree(outgoing, ignore_errors=True)
@@ -214,20 +271,9 @@ class OffsiteCopy:
         local = [f"{path} is damaged locally: {why}" for path, why in sorted(self._local.lost.items())]
         return local + [f"{name}: {why}" for name, why in sorted(self._damaged.items())]
 
-    def _write_status(self, record: Record, trouble: str = "") -> dict[str, Any]:
-        """Write the off-site status for the catalogue, and return it."""
-        found = self._local.standing(self._remote_state)
-        copies = {name: self._remote_state.where(item) for name, item in self._local.manifests().items()}
-        status = {
-            "at": self._clock(),
-            "whole_at": record.whole_at,
-            "through": found.through,
-            "behind": found.behind,
-            "trouble": trouble or "; ".join(self._troubles()[:3]),
-            "fulls": {name: record.at(copy) for name, copy in copies.items() if copy},
-        }
-        record.write_status(status)
-        return status
+    def _write_status(self, *, finished: bool = False) -> dict[str, Any]:
+        """Write the off-site status for the catalogue, and return it. This also refreshes the local inventory."""
+        return self._status.write(dict.fromkeys(self._parts, "; ".join(self._troubles()[:3])), finished=finished)
 
 
 def holds_cluster(remote: Remote, listed: Mapping[str, int], cluster: str) -> bool:
@@ -263,10 +309,12 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         settings = config.load(options.config)
         if options.check:
-            holds_cluster(settings.remote, settings.remote.listing(), settings.cluster)
+            holds_cluster(settings.remote, settings.remote.listing(without=(OPEN,)), settings.cluster)
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
-        found = OffsiteCopy(repository, settings.remote, again=settings.again, report_progress=log_plain).run()
+        found = OffsiteCopy(
+            repository, settings.remote, again=settings.again, rpo=settings.rpo, report_progress=log_plain
+        ).run()
     except HaError as error:
         log_plain(str(error))
         return 1

@@ -4,12 +4,12 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Callable, Iterable, Mapping
+from typing import Callable, Mapping, Sequence
 
 from ...errors import HaError
-from ..contents import Contents, FullBackup, without_removed
+from ..contents import Contents, FullBackup
 from ..coverage import ArchivedBinlog
-from ..index import Closed, Entry
+from ..index import Closed
 from ..manifest import File, Manifest
 from ..repository import FULL, STREAM
 from . import names
@@ -24,7 +24,8 @@ def assemble_segments(path: str, pieces: Mapping[str, bytes], fits: Callable[[by
     by_begin: dict[int, list[tuple[int, str]]] = {}
     for name in pieces:
         piece = names.parse_segment(name)
-        if piece is not None and piece[0] == path:
+        # A short segment is an interrupted upload. Its host may have been lost before it could repeat it.
+        if piece is not None and piece[0] == path and len(pieces[name]) >= piece[2] - piece[1]:
             by_begin.setdefault(piece[1], []).append((piece[2], name))
     text = b""
     while len(text) in by_begin:
@@ -50,50 +51,75 @@ def _damaged(name: str, why: str) -> HaError:
     )
 
 
+Choose = Callable[[Contents], Sequence[str]]
+"""Returns the names of the full backups to download. Raises ``HaError`` if none of them will do."""
+
+
+def every_backup(contents: Contents) -> Sequence[str]:
+    return [full.name for full in contents.fulls]
+
+
+def newest_backup(contents: Contents) -> Sequence[str]:
+    """Choose the newest backup of the current timeline, if it has any: a newer one may have discarded transactions.
+
+    :raises HaError: ``offsite_empty``.
+    """
+    require_backup(contents)
+    stream = ArchivedBinlog(contents)
+    return [max(contents.fulls, key=lambda full: (stream.serves(full), full.manifest.finished_at, full.name)).name]
+
+
+def require_backup(contents: Contents) -> None:
+    """:raises HaError: ``offsite_empty``."""
+    if not contents.fulls:
+        raise HaError(
+            "offsite_empty",
+            "the off-site copy has no complete full backup",
+            next_step="Check the remote and its path. If they are right and the cluster is running, download the"
+            " archived binlog with -e backup_offsite_bring_back=all, then take a full backup.",
+        )
+
+
+def _age(full: FullBackup) -> tuple[float, str]:
+    return full.manifest.finished_at, full.name
+
+
 @dataclasses.dataclass(frozen=True)
 class DownloadPlan:
     """What to download: full backups, newest first, and binlog files, oldest first.
 
-    ``dropped``: binlog files that none of these backups needs and that are not downloaded.
+    ``left``: binlog files that none of these backups needs and that are not downloaded.
     """
 
     fulls: tuple[Manifest, ...]
     files: tuple[Closed, ...]
-    dropped: tuple[Closed, ...]
+    left: tuple[Closed, ...]
 
 
-def plan_download(
-    cluster: str,
-    entries: Iterable[Entry],
-    manifests: Iterable[Manifest],
-    listed: Mapping[str, int],
-    *,
-    newest: bool,
-) -> DownloadPlan:
+def plan_download(contents: Contents, choose: Choose) -> DownloadPlan:
     """Choose the backups and binlog files to download.
 
-    :param entries: the index; ``manifests``: those of the full backups not removed; ``listed``: the remote's files.
-    :param newest: only the newest full backup and the binlog after it.
-    :raises HaError: ``offsite_empty``.
+    :param contents: what the off-site copy has; ``absent`` are the binlog files that it cannot supply.
+    :raises HaError: as ``choose``.
     """
-    found = sorted(manifests, key=lambda each: (each.finished_at, each.name), reverse=True)
-    fulls = [each for each in found if all(_listed(each, file, listed) for file in each.files)]
-    if newest and not fulls:
-        raise HaError(
-            "offsite_empty",
-            "the off-site copy has no complete full backup",
-            evidence={"incomplete": [each.name for each in found]},
-            next_step="Download everything, because the archived binlog is worth keeping. Then take a full backup.",
-        )
-    fulls = fulls[:1] if newest else fulls
-    contents = Contents(cluster, without_removed(entries), tuple(FullBackup(each) for each in fulls))
+    wanted = choose(contents)
+    fulls = sorted((full for full in contents.fulls if full.name in wanted), key=_age, reverse=True)
     removed = contents.removed
     closed = [entry for entry in contents.entries if isinstance(entry, Closed)]
     kept = {path_of(entry): entry for entry in closed if (entry.epoch, entry.file) not in removed}
-    unneeded = [path_of(entry) for entry in ArchivedBinlog(contents).unneeded(contents.fulls)] if fulls else []
-    # Drop unneeded files that have expired on the remote, or they would be reported as missing forever.
-    dropped = [kept.pop(path) for path in unneeded if newest or not names.copies(path, listed)]
-    return DownloadPlan(tuple(fulls), tuple(kept.values()), tuple(dropped))
+    unneeded = ArchivedBinlog(contents).unneeded(fulls) if fulls else ()
+    # Unneeded files that have expired on the remote are left too, or they would be reported as missing forever.
+    left = [
+        kept.pop(path_of(entry))
+        for entry in unneeded
+        if choose is not every_backup or (entry.epoch, entry.stored) in contents.absent
+    ]
+    return DownloadPlan(tuple(full.manifest for full in fulls), tuple(kept.values()), tuple(left))
+
+
+def is_complete(full: Manifest, listed: Mapping[str, int]) -> bool:
+    """Return whether the remote lists every file of a backup with the right size."""
+    return all(_listed(full, file, listed) for file in full.files)
 
 
 def _listed(full: Manifest, file: File, listed: Mapping[str, int]) -> bool:

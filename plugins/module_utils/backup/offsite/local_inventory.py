@@ -9,12 +9,13 @@ from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
 from .. import manifest
-from ..contents import Contents, FullBackup
+from ..contents import Contents, FullBackup, Status
 from ..index import Closed, Entry, Removed
 from ..repository import FULL, IDENTITY, STREAM, Repository
 from ..repository_reader import INDEX, REMOVED_LOG, Reader, entries
 from . import names
 from .download_plan import path_of
+from .increments import directory_after
 from .plan import Item, OffsiteState, RemoteState, require_not_ahead, segments, standing, verified_length
 
 INDEX_PATH = f"{STREAM}/{INDEX}"
@@ -25,6 +26,7 @@ class LocalInventory:
 
     :param lost: locally damaged files by their path in the repository, with the reason. They are not copied, and files
         that depend on them do not wait for them.
+    :param index: the text of the index; ``entries``: its lines.
     """
 
     def __init__(self, repository: Repository) -> None:
@@ -32,8 +34,8 @@ class LocalInventory:
         self._reader = Reader(repository)
         self._contents = Contents(repository.cluster)
         self._fulls: list[tuple[FullBackup, Item]] = []
-        self._text = b""
-        self._entries: tuple[Entry, ...] = ()
+        self.index = b""
+        self.entries: tuple[Entry, ...] = ()
         self._closed: dict[tuple[str, str], Closed] = {}
         self.lost: dict[str, str] = {}
 
@@ -44,22 +46,22 @@ class LocalInventory:
         self._fulls = [(full, item) for full, item in manifests if item.size]
         self._fulls.sort(key=lambda each: (each[0].manifest.finished_at, each[0].name), reverse=True)
         text = self._whole_lines(INDEX_PATH)
-        if text == self._text:
+        if text == self.index:
             return
         try:
             # The index may have grown since it was read.
             found = zip(range(text.count(b"\n")), entries(self._path(INDEX_PATH)))
-            self._entries = tuple(entry for _line, entry in found)
+            self.entries = tuple(entry for _line, entry in found)
         except HaError as error:
             self.lost[INDEX_PATH] = error.message
             return
-        self._text = text
-        self._closed = {(each.epoch, each.file): each for each in self._entries if isinstance(each, Closed)}
-        for entry in self._entries:
+        self.index = text
+        self._closed = {(each.epoch, each.file): each for each in self.entries if isinstance(each, Closed)}
+        for entry in self.entries:
             if isinstance(entry, Removed):
                 self._closed.pop((entry.epoch, entry.file), None)
 
-    def upload_groups(self, remote: RemoteState) -> Iterator[Sequence[Iterable[Item]]]:
+    def upload_groups(self, remote: RemoteState, *, binlog: bool, fulls: bool) -> Iterator[Sequence[Iterable[Item]]]:
         """Yield the upload groups for ``plan.step``. The binlog is first: it is small, and every full backup needs it.
 
         :raises HaError: ``offsite_ahead``, ``manifest_broken``, ``archive_unreadable``.
@@ -70,27 +72,38 @@ class LocalInventory:
             yield [[identity]]
             return
         if INDEX_PATH not in self.lost:
-            require_not_ahead(INDEX_PATH, len(self._text), remote)
+            require_not_ahead(INDEX_PATH, len(self.index), remote)
             pieces = self._pieces(remote)
             unread = [piece for piece in pieces if not remote.has(piece) and remote.unread(piece)]
             if unread:
                 # Verify these first: never append to an index that may belong to another repository.
                 yield [unread]
                 return
-            yield [pieces]
-            yield [self._files(remote)]
+            if binlog:
+                yield [pieces]
+                yield [self._files(remote)]
+        if not fulls:
+            return
         yield [self._growing(f"{FULL}/{REMOVED_LOG}", remote)]
         for full, item in self._fulls:
             if remote.has(item):
-                yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", remote)]
+                # It is shorter if a download found the remote's damaged. The backups must still be copied.
+                path = f"{FULL}/{manifest.proofs_of(full.name)}"
+                yield [self._growing(path, remote, may_be_shorter=True)]
             elif not any(f"{FULL}/{full.name}/{file.path}" in self.lost for file in full.manifest.files):
                 yield [self._files_of(full), [item]]
 
-    def standing(self, remote: RemoteState) -> OffsiteState:
-        """Return the state of the off-site copy for the catalogue."""
+    def has_index(self, remote: RemoteState) -> bool:
+        return INDEX_PATH not in self.lost and verified_length(self._pieces(remote), remote) == len(self.index)
+
+    def standing(self, remote: RemoteState, open_files: Mapping[str, Status]) -> OffsiteState:
+        """Return the state of the off-site copy for the catalogue.
+
+        :param open_files: the archiver's status in the newest increment, by its directory on the remote.
+        """
         length, end = 0, verified_length(self._pieces(remote), remote)
         seen: list[Entry] = []
-        for line, entry in zip(self._text.split(b"\n"), self._entries):
+        for line, entry in zip(self.index.split(b"\n"), self.entries):
             length += len(line) + 1
             if length > end:
                 break
@@ -99,7 +112,8 @@ class LocalInventory:
         missing = [entry for entry in self._closed.values() if not self._is_uploaded(entry, remote)]
         behind = sum(self._must_upload_first(entry, remote) for entry in missing) + len(self._fulls) - len(fulls)
         absent = frozenset((entry.epoch, entry.stored) for entry in missing)
-        return standing(self._repository.cluster, seen, fulls, absent, behind)
+        status = open_files.get(directory_after(seen))
+        return standing(Contents(self._repository.cluster, tuple(seen), tuple(fulls), (), status, absent), behind)
 
     def manifests(self) -> Mapping[str, Item]:
         """Return the manifest of each full backup that is complete locally."""
@@ -120,11 +134,11 @@ class LocalInventory:
 
     def _pieces(self, remote: RemoteState) -> Sequence[Item]:
         end = 0
-        for line, entry in zip(self._text.split(b"\n"), self._entries):
+        for line, entry in zip(self.index.split(b"\n"), self.entries):
             if self._must_upload_first(entry, remote):
                 break
             end += len(line) + 1
-        return segments(INDEX_PATH, self._text, remote, end)
+        return segments(INDEX_PATH, self.index, remote, end)
 
     def _files(self, remote: RemoteState) -> Iterator[Item]:
         for entry in self._closed.values():
@@ -166,8 +180,10 @@ class LocalInventory:
         except FileNotFoundError:
             return None
 
-    def _growing(self, path: str, remote: RemoteState) -> Iterator[Item]:
+    def _growing(self, path: str, remote: RemoteState, *, may_be_shorter: bool = False) -> Iterator[Item]:
         text = self._whole_lines(path)
+        if may_be_shorter and remote.length_of(path) > len(text):
+            return
         require_not_ahead(path, len(text), remote)
         yield from segments(path, text, remote)
 

@@ -5,6 +5,7 @@ repository.json                         identifies the cluster
 stream/, full/                          files, under the same names as in the repository
 full/NAME/directories.json              the empty directories of a full backup
 lines/FILE/000000000000-000000004711    a segment of an append-only file, named by its byte range
+open/                                   the open binlog file: see ``increments``
 
 No name is written twice. If a remote file is wrong, it is uploaded again with the suffix ``~2``, and so on.
 """

@@ -12,18 +12,19 @@ import dataclasses
 import hashlib
 import itertools
 import json
-from typing import Iterable, Mapping, Optional, Sequence
+from typing import Iterable, Mapping, Optional
 
 from ...errors import HaError
 from .. import index
-from ..contents import Contents, FullBackup, without_removed
+from ..contents import Contents, without_removed
 from ..coverage import ArchivedBinlog, restorable_ranges
-from ..index import Entry
 from . import names
 
 STEP_SIZE = 4 << 30
 STEP_ITEMS = 1000
 """Limits of one batch. New files are checked for between batches, so a binlog file never waits for a full backup."""
+UNLISTED = -1
+"""The size of a remote file that is known only from the local record."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,7 +54,8 @@ class RemoteState:
     def add(self, name: str, size: int) -> None:
         self.listed[name] = size
         piece = names.parse_segment(name)
-        if piece is not None:
+        # A short segment is an interrupted upload, possibly of a lost host, and its lines may never be written here.
+        if piece is not None and (size >= piece[2] - piece[1] or size == UNLISTED):
             path, begin, end = piece
             ends = self._pieces.setdefault(path, {})
             ends[begin] = max(end, ends.get(begin, 0))
@@ -62,6 +64,13 @@ class RemoteState:
         """Return the end of the segment of an append-only file that starts at ``begin``; 0 if there is none."""
         end = self._pieces.get(path, {}).get(begin, 0)
         return end if end > begin else 0
+
+    def length_of(self, path: str) -> int:
+        """Return the length of an append-only file."""
+        end = 0
+        while further := self.end_of(path, end):
+            end = further
+        return end
 
     def where(self, item: Item) -> str:
         """Return the remote name of a verified copy of the item, or ""."""
@@ -144,9 +153,7 @@ def require_not_ahead(path: str, size: int, remote: RemoteState) -> None:
     :param size: the local size.
     :raises HaError: ``offsite_ahead``.
     """
-    end = 0
-    while further := remote.end_of(path, end):
-        end = further
+    end = remote.length_of(path)
     if end > size:
         raise HaError(
             "offsite_ahead",
@@ -185,18 +192,8 @@ class OffsiteState:
     behind: int
 
 
-def standing(
-    cluster: str,
-    entries: Sequence[Entry],
-    fulls: Sequence[FullBackup],
-    missing: frozenset[tuple[str, str]],
-    behind: int,
-) -> OffsiteState:
-    """Compute the state of the off-site copy.
-
-    :param entries: the remote's index; ``fulls``: the remote's full backups.
-    :param missing: files that the index lists but the remote lacks, as (epoch, stored name).
-    """
-    contents = Contents(cluster, without_removed(entries), tuple(fulls), absent=missing)
+def standing(there: Contents, behind: int) -> OffsiteState:
+    """Compute the state of the off-site copy. ``there``: what the remote has, with its whole index."""
+    contents = dataclasses.replace(there, entries=without_removed(there.entries))
     ends = [reach.span.end for reach in restorable_ranges(contents, ArchivedBinlog(contents)).values()]
     return OffsiteState(max(ends, default=0.0), behind)

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """The local record of the off-site copy, in the repository's ``offsite/`` directory.
 
-lock              held by the one process that uploads or downloads
+lock              held by the one process that uploads full backups, or downloads
+binlog/lock       held by the one process that uploads the binlog
 read.jsonl        one line per file that was read back, with its checksum and the time
 status.json       the state of the remote, for the catalogue
+record.lock       held briefly by the process that changes one of these two
 
 Losing these files is harmless: every remote file is then read back again.
 """
@@ -11,9 +13,10 @@ Losing these files is harmless: every remote file is then read back again.
 from __future__ import annotations
 
 import contextlib
+import fcntl
 import json
 import os
-from typing import Any, Mapping, Optional
+from typing import Any, Callable, Iterable, Iterator, Mapping
 
 from ... import durable_file
 from ..repository import OFFSITE, Repository
@@ -23,69 +26,99 @@ READ = "read.jsonl"
 
 
 class Record:
-    """The checksums that were read back, by remote name. The caller must hold the lock.
+    """The checksums that were read back, by remote name. Both uploading processes share it.
 
-    ``whole_at``: when the off-site copy was last complete, according to the previous run.
+    Any method may raise ``OSError``.
     """
 
     def __init__(self, repository: Repository) -> None:
         self._directory = os.path.join(repository.directory, OFFSITE)
+        self._path = os.path.join(self._directory, READ)
         self._read: dict[str, tuple[str, float]] = {}
-        self._lines = 0
-        path = os.path.join(self._directory, READ)
-        if os.path.exists(path):
-            for line in durable_file.read_complete_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)):
-                self._lines += 1
-                self._load_line(line)
-        self._file = durable_file.DurableFile.open(path, mode=0o640)
-        self.whole_at: Optional[float] = None
-        status_path = os.path.join(self._directory, STATUS)
-        with contextlib.suppress(FileNotFoundError, ValueError, TypeError, KeyError), open(status_path, "rb") as file:
-            self.whole_at = json.load(file)["whole_at"]
+        self._lines = self._offset = 0
+        self._file = durable_file.DurableFile.open(self._path, mode=0o640)
 
-    def _load_line(self, line: str) -> None:
+    @contextlib.contextmanager
+    def _locked(self) -> Iterator[None]:
+        """Hold the lock, with the other process's lines loaded."""
+        handle = durable_file.open_file(os.path.join(self._directory, "record.lock"), os.O_RDWR | os.O_CREAT)
         try:
-            found = json.loads(line)
-            self._read[str(found["name"])] = str(found["sha256"]), float(found["at"])
-        except (ValueError, TypeError, KeyError):
-            return  # a file without a valid line is read back again
+            fcntl.flock(handle, fcntl.LOCK_EX)
+            # Reopen it: the other process may have replaced it, and a DurableFile assumes that it is the only writer.
+            old, self._file = self._file, durable_file.DurableFile.open(self._path, mode=0o640)
+            if not os.path.sameopenfile(old.fileno(), self._file.fileno()):
+                self._read, self._lines, self._offset = {}, 0, 0
+            old.close()
+            self._load()
+            yield
+        finally:
+            os.close(handle)
+
+    def _load(self) -> None:
+        with open(self._path, "rb") as file:
+            file.seek(self._offset)
+            for line in file:
+                if not line.endswith(b"\n"):
+                    return
+                self._lines, self._offset = self._lines + 1, self._offset + len(line)
+                # A file without a valid line is read back again.
+                with contextlib.suppress(ValueError, TypeError, KeyError):
+                    self._apply(json.loads(line))
+
+    def _apply(self, line: Mapping[str, Any]) -> None:
+        if line["sha256"]:
+            self._read[str(line["name"])] = str(line["sha256"]), float(line["at"])
+        else:
+            self._read.pop(line["name"], None)
 
     @property
     def read(self) -> dict[str, str]:
+        with self._locked():
+            return self._digests()
+
+    def _digests(self) -> dict[str, str]:
         return {name: digest for name, (digest, _at) in self._read.items()}
 
-    def known(self, listed: Mapping[str, int]) -> dict[str, str]:
-        """Return the checksums of the files on the remote, and forget the others."""
-        self._read = {name: each for name, each in self._read.items() if name in listed}
-        if self._lines > 2 * len(self._read):
-            self._file.close()
-            text = "".join(_line(name, *each) for name, each in self._read.items())
-            self._file = durable_file.replace(os.path.join(self._directory, READ), text, mode=0o640)
-            self._lines = len(self._read)
-        return self.read
+    def forget(self, gone: Iterable[str]) -> None:
+        """Forget files that are no longer on the remote."""
+        with self._locked():
+            self._append(dict.fromkeys(gone, ""), 0.0)
+            if self._lines > 2 * len(self._read):
+                text = "".join(_line(name, *each) for name, each in self._read.items())
+                durable_file.replace(self._path, text, mode=0o640).close()
 
     def before(self, moment: float) -> list[str]:
         """Return the files that were last read back before ``moment``, oldest first."""
         return sorted((name for name, (_digest, at) in self._read.items() if at < moment), key=self.at)
 
     def add(self, digests: Mapping[str, str], at: float) -> None:
-        """:raises OSError: none of the checksums was recorded."""
-        self._file.append("".join(_line(name, digest, at) for name, digest in digests.items()))
-        self._read.update({name: (digest, at) for name, digest in digests.items()})
-        self._lines += len(digests)
+        with self._locked():
+            self._append(digests, at)
+
+    def _append(self, digests: Mapping[str, str], at: float) -> None:
+        if digests:
+            self._file.append("".join(_line(name, digest, at) for name, digest in digests.items()))
+            self._load()
 
     def at(self, name: str) -> float:
         """Return when a file was last read back."""
         return self._read[name][1]
 
-    def write_status(self, status: Mapping[str, Any]) -> None:
-        """Write the status for the catalogue."""
+    def update_status(self, update: Callable[[dict[str, Any], dict[str, str]], dict[str, Any]]) -> dict[str, Any]:
+        """Replace the status for the catalogue with ``update(previous status, checksums)``, and return it."""
         path = os.path.join(self._directory, STATUS)
-        durable_file.replace(path, json.dumps(status) + "\n", mode=0o640).close()
+        with self._locked():
+            previous: dict[str, Any] = {}
+            with contextlib.suppress(FileNotFoundError, ValueError, TypeError), open(path, "rb") as file:
+                previous = dict(json.load(file))
+            status = update(previous, self._digests())
+            durable_file.replace(path, json.dumps(status) + "\n", mode=0o640).close()
+        return status
 
     def close(self) -> None:
         self._file.close()
 
 
 def _line(name: str, digest: str, at: float) -> str:
+    """Format a line. An empty checksum withdraws an earlier one."""
     return json.dumps({"name": name, "sha256": digest, "at": at}, ensure_ascii=False) + "\n"

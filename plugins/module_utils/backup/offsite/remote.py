@@ -31,8 +31,11 @@ _RETRY_HINT = "Fix the error that rclone reports and run it again: it resumes wh
 class Remote(Protocol):
     """Off-site storage. Names are paths below one remote directory."""
 
-    def listing(self) -> dict[str, int]:
-        """Return the size of each file; empty if the directory is empty or does not exist yet."""
+    def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
+        """Return the size of each file; empty if the directory is empty or does not exist yet.
+
+        :param under: list only this directory. ``without``: directories in it that are not entered.
+        """
 
     def put(self, directory: str) -> None:
         """Upload a local directory, following its symlinks. Existing remote files are not changed."""
@@ -63,13 +66,13 @@ class Rclone:
     def _at(self, name: str) -> str:
         return f"{self._place}{'' if self._place.endswith((':', '/')) else '/'}{name}"
 
-    def listing(self) -> dict[str, int]:
+    def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
         """:raises HaError: ``offsite_failed``, ``rclone_missing``, like the other methods."""
-        output = self._run(
-            "lsf", self._place, "--recursive", "--files-only", "--format=sp", *_FAIL_FAST, ok_codes=(0, _NOT_FOUND)
-        )
+        place, top = (self._at(under), f"{under}/") if under else (self._place, "")
+        how = ["--recursive", "--files-only", "--format=sp", *(f"--exclude=/{name}/**" for name in without)]
+        output = self._run("lsf", place, *how, *_FAIL_FAST, ok_codes=(0, _NOT_FOUND))
         found = (line.partition(";") for line in output.split("\n") if line)
-        return {name: int(size) for size, _separator, name in found}
+        return {top + name: int(size) for size, _separator, name in found}
 
     def put(self, directory: str) -> None:
         self._run("copy", directory, self._place, "--copy-links", "--no-traverse", *_NEVER_OVERWRITE)
@@ -80,7 +83,7 @@ class Rclone:
             features = json.loads(self._run("backend", "features", self._place))
             self._hashes = frozenset(features.get("Hashes") or ())
         how = [] if "sha256" in self._hashes else ["--download"]
-        output = self._run("hashsum", "sha256", self._place, *how, given=names)
+        output = self._run("hashsum", "sha256", self._place, "--no-traverse", *how, given=names)
         matches = (_SHA256.fullmatch(line) for line in output.split("\n"))
         return {match[2]: match[1] for match in matches if match}
 

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Reassemble the open binlog file from its increments, together with the archiver's status that describes it."""
+
+from __future__ import annotations
+
+import contextlib
+import glob
+import json
+import os
+import shutil
+from typing import Any, Iterable, Optional
+
+from ... import durable_file, fault_points
+from ...errors import HaError
+from ..contents import Status
+from ..repository import Repository
+from ..repository_reader import STATUS, parse_status
+from . import increments
+from .fetch_files import digest
+from .increments import Increment
+from .remote import Remote
+
+_STOPPED = {"state": "stopped", "message": "downloaded from the off-site copy"}
+_MAX_HEADER = 16 << 20
+
+
+class OpenFileDownload:
+    """The newest state of the open binlog file that the remote can supply."""
+
+    def __init__(self, remote: Remote, directory: str, missing: dict[str, str]) -> None:
+        """:param directory: see ``increments.directory_after``. ``missing``: receives the damaged increments."""
+        self._remote = remote
+        self._directory = directory
+        self._missing = missing
+        self._usable = set(increments.parse(remote.listing(directory))) if directory else set()
+        self._chain = increments.newest_chain(self._usable)
+        if self._usable and max(self._usable) not in self._chain:
+            missing[max(self._usable).name(directory)] = "an increment before it is missing on the remote"
+
+    @property
+    def size(self) -> int:
+        return self._chain[-1].after.size if self._chain else 0
+
+    def status(self) -> Optional[Status]:
+        """Return the archiver's status according to the newest increment. Only ``write`` verifies the data."""
+        while self._chain:
+            name = self._chain[-1].name(self._directory)
+            try:
+                return parse_status(self._parse_header(_first_line(self._remote.read(name)))[1])
+            except ValueError:
+                self._discard([self._chain[-1]])
+        return None
+
+    def _parse_header(self, line: bytes) -> tuple[str, dict[str, Any]]:
+        """:raises ValueError:"""
+        stored, status = increments.parse_header(line)
+        try:
+            epoch = parse_status(status).epoch
+        except (TypeError, KeyError, AttributeError, HaError) as error:
+            raise ValueError("its status is invalid") from error
+        if epoch != increments.position_of(self._directory)[0]:
+            raise ValueError("it belongs to another epoch")
+        return stored, status
+
+    def _discard(self, damaged: Iterable[Increment]) -> None:
+        for each in damaged:
+            self._usable.remove(each)
+            self._missing[each.name(self._directory)] = "it is incomplete or damaged on the remote"
+        self._chain = increments.newest_chain(self._usable)
+
+    def write(self, repository: Repository, coming: str) -> None:
+        """Replace the repository's open file and status. After a damaged increment, an earlier state is used.
+
+        :param coming: a directory on the same file system for incomplete files.
+        :raises HaError: as ``remote`` does.
+        :raises OSError:
+        """
+        self._fetch(coming)
+        # An earlier run may have written a file that has been closed since.
+        status_path = os.path.join(repository.stream, STATUS)
+        for path in (status_path, *glob.glob(os.path.join(glob.escape(repository.stream), "*", "*.part*"))):
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(path)
+        if not self._chain:
+            return
+        assembled = os.path.join(coming, "assembled")
+        line = b""
+        with open(assembled, "wb") as whole:
+            for each in self._chain:
+                with open(self._local(each, coming), "rb") as file:
+                    line = file.readline()
+                    shutil.copyfileobj(file, whole)
+            whole.flush()
+            os.fchmod(whole.fileno(), 0o644)
+            os.fsync(whole.fileno())
+        stored, status = self._parse_header(line)
+        os.rename(assembled, os.path.join(repository.stream, status["epoch"], stored))
+        fault_points.reach("offsite:assembled")
+        durable_file.replace(status_path, json.dumps({**status, **_STOPPED}) + "\n", mode=0o644).close()
+
+    def _local(self, increment: Increment, coming: str) -> str:
+        return os.path.join(coming, increment.name(self._directory))
+
+    def _fetch(self, coming: str) -> None:
+        """Download increments until those of the chain are all intact."""
+        intact: set[Increment] = set()
+        while wanted := [each for each in self._chain if each not in intact]:
+            intact.update(each for each in wanted if self._is_intact(each, coming))
+            wanted = [each for each in wanted if each not in intact]
+            if wanted:
+                self._remote.get([each.name(self._directory) for each in wanted], coming)
+                intact.update(each for each in wanted if self._is_intact(each, coming))
+                self._discard([each for each in wanted if each not in intact])
+
+    def _is_intact(self, increment: Increment, coming: str) -> bool:
+        """Return whether an increment was downloaded correctly, and delete it if not."""
+        path = self._local(increment, coming)
+        with contextlib.suppress(FileNotFoundError):
+            with contextlib.suppress(ValueError), open(path, "rb") as file:
+                self._parse_header(file.readline(_MAX_HEADER))
+                if increment.matches(digest(path)):
+                    return True
+            os.unlink(path)
+        return False
+
+
+def _first_line(chunks: Iterable[bytes]) -> bytes:
+    text = b""
+    for chunk in chunks:
+        text += chunk
+        if b"\n" in chunk or len(text) > _MAX_HEADER:
+            break
+    return text.partition(b"\n")[0]

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Download what a restore needs from an off-site copy. The role backup runs this with a JSON request on standard input.
+
+The request has the keys of the off-site configuration, and ``download`` with the keys below. The remote is not
+contacted if the repository has what is needed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import dataclasses
+import json
+import os
+import sys
+from typing import Any, Mapping, Optional, Sequence
+
+from ..backup import programs
+from ..backup.contents import Contents, FullBackup
+from ..backup.offsite import config
+from ..backup.offsite.bring import ALL, NEWEST, RepositoryDownload, Wanted
+from ..backup.offsite.download_plan import require_backup
+from ..config_file import Document, Kind
+from ..errors import HaError
+from ..gtid import EMPTY, GtidSet, union
+from ..refusal import Refusal
+from ..server.dialect import version_tuple
+from ..service_log import log_plain
+from .plan import PROGRAMS, HostFacts, RestoreSpec, decide
+from .request import parse_target
+
+_KEYS: Mapping[str, tuple[Kind, Any]] = {
+    "scope": (str, ""),  # all, newest, or empty for what the target needs
+    "accept_existing": (bool, False),
+    "mirror": (bool, False),
+    "until": (str, ""),
+    "through": (str, ""),
+    "before": (str, ""),
+    "without": (list, []),
+    "backup": (str, ""),
+    "timeline": (int, 0),
+}
+_SCOPES = {"all": ALL, "newest": NEWEST}
+
+
+@dataclasses.dataclass(frozen=True)
+class Needs:
+    """The backups that a restore needs, as the restore itself will choose them.
+
+    :param mysqld: the version on this host; empty if it is not installed yet, and then any backup is loadable.
+    """
+
+    spec: RestoreSpec
+    without: GtidSet = EMPTY
+    mysqld: str = ""
+    loaders: frozenset[str] = frozenset(PROGRAMS)
+
+    def choose(self, contents: Contents) -> Sequence[str]:
+        """Return the best backup. Unless it has passed restore verification, add the one to fall back to.
+
+        :raises HaError: ``offsite_empty``, or why the restore would be refused.
+        """
+        require_backup(contents)
+        best = self._best(contents)
+        others = dataclasses.replace(contents, fulls=tuple(full for full in contents.fulls if full is not best))
+        fallback = self._best_or_none(others) if best.proven_at is None else None
+        return [full.name for full in (best, fallback) if full is not None]
+
+    def suffices(self, contents: Contents) -> bool:
+        """Return whether a repository has a backup for the target that has not failed."""
+        best = self._best_or_none(contents)
+        return best is not None and (best.proven_at is not None or not any(proof.tried for proof in best.proofs))
+
+    def _best(self, contents: Contents) -> FullBackup:
+        versions = [full.manifest.server_version for full in contents.fulls] + [e.version for e in contents.epochs]
+        mysqld = self.mysqld or max(versions, key=version_tuple, default="")
+        # The restore checks its disk space and the key itself.
+        verdict = decide(contents, self.spec, HostFacts(mysqld, self.loaders, sys.maxsize, True), self.without)
+        if isinstance(verdict, Refusal):
+            raise verdict.as_error()
+        return next(full for full in contents.fulls if full.name == verdict.full.name)
+
+    def _best_or_none(self, contents: Contents) -> Optional[FullBackup]:
+        try:
+            return self._best(contents)
+        except HaError:
+            return None
+
+
+def _wanted(values: Mapping[str, Any]) -> Wanted:
+    found = _SCOPES.get(values["scope"])
+    if found is None:
+        target = parse_target(values["until"], values["through"], values["before"])
+        spec = RestoreSpec(target, values["backup"], timeline=values["timeline"])
+        needs = Needs(spec, union(GtidSet.parse(text) for text in values["without"]))
+        if programs.find("mysqld"):
+            loaders = frozenset(filter(programs.find, PROGRAMS))
+            needs = dataclasses.replace(needs, mysqld=programs.program_of("mysqld", "").version, loaders=loaders)
+        found = Wanted(needs.choose, needs.suffices)
+    return dataclasses.replace(found, accept_existing=values["accept_existing"], mirror=values["mirror"])
+
+
+def main(arguments: Optional[Sequence[str]] = None) -> int:
+    parser = argparse.ArgumentParser("mysql-ha-restore-download", description="Download what a restore needs.")
+    parser.add_argument("--dry-run", action="store_true", help="print what would be downloaded, and change nothing")
+    options = parser.parse_args(arguments)
+    os.umask(0o027)
+    try:
+        document = Document(sys.stdin.read(), "the request", "Correct the backup_offsite_* variables.")
+        given = dict(document.data)
+        values = document.fields(given.pop("download", {}), (), {}, _KEYS)
+        if values["scope"] not in ("", *_SCOPES):
+            raise document.invalid(("download", "scope"), "backup_offsite_bring_back must be all, newest or empty")
+        settings = config.parse(document, given)
+        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_plain)
+        found = download.download(_wanted(values), dry_run=options.dry_run)
+    except HaError as error:
+        log_plain(str(error))
+        return 1
+    sys.stdout.write(json.dumps(found, indent=2) + "\n")
+    return 0
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())
