@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Iterable, Optional
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
@@ -38,4 +39,6 @@ def _escaped(value: str) -> str:
 
 
 def _value(value: float) -> str:
+    if math.isinf(value):
+        return "+Inf" if value > 0 else "-Inf"
     return str(int(value)) if value == int(value) and abs(value) < 1e15 else repr(value)

@@ -162,7 +162,7 @@ def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
         stream=streaming,
         damages=contents.damages,
         failed=contents.failed,
-        offsite=contents.offsite,
+        offsite=_with_rpo(contents.offsite, now),
         timeline=lineage.current,
         timelines=tuple(_timeline_entry(lineage, number, each) for number, each in serving.items()),
     )
@@ -182,6 +182,13 @@ def _timeline_entry(lineage: Lineage, number: int, ranges: Sequence[RestorableRa
         inferred=timeline.inferred,
         covered=union(reach.span for reach in ranges),
     )
+
+
+def _with_rpo(offsite: Optional[Offsite], now: float) -> Optional[Offsite]:
+    """Add the off-site RPO. It is measured here, so that it grows when the process that writes the status is dead."""
+    if offsite is None or not offsite.through:
+        return offsite
+    return dataclasses.replace(offsite, rpo_s=max(0.0, now - offsite.through))
 
 
 def _in_order(fulls: Sequence[FullBackup]) -> list[FullBackup]:

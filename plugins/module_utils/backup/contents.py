@@ -94,6 +94,8 @@ class Offsite:
     :param through: the latest time that can be restored from the off-site copy alone; 0 if none.
     :param behind: the number of archived binlog files and full backups that are not off-site yet.
     :param trouble: the error, or empty.
+    :param rpo_limit_s: the configured off-site RPO in seconds; 0 if there is none.
+    :param rpo_s: in the catalogue, the measured off-site RPO: the age of ``through``; None if nothing is restorable.
     """
 
     at: float
@@ -101,6 +103,8 @@ class Offsite:
     through: float = 0.0
     behind: int = 0
     trouble: str = ""
+    rpo_limit_s: float = 0.0
+    rpo_s: Optional[float] = None
 
 
 @dataclasses.dataclass(frozen=True)

@@ -28,7 +28,7 @@ from ..errors import HaError
 from ..refusal import Refusal
 from ..service_log import log_plain
 from ..service_runner import argument_parser
-from . import index_file, manifest, settings
+from . import index_file, left_offsite, manifest, settings
 from .contents import Contents
 from .index import Closed, Removed
 from .repository import FULL, Repository, shared
@@ -81,6 +81,10 @@ def _planned(repository: Repository, policy: Policy, now: float) -> tuple[Plan, 
     found = plan(contents, policy, now)
     if isinstance(found, Refusal):
         raise found.as_error()
+    # Recording a file as removed would hide it from every later download.
+    left = left_offsite.read(repository).files
+    here = (f for f in found.files if (f.epoch, f.file) not in left or (f.epoch, f.stored) not in contents.absent)
+    found = dataclasses.replace(found, files=tuple(here))
     if not shared(repository.stream):
         return found, math.inf
     before = _oldest_retained_start(contents, found)

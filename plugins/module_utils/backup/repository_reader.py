@@ -81,7 +81,8 @@ class Reader:
                 found = json.load(file)
             whole_at = None if found["whole_at"] is None else _number(found["whole_at"])
             through, behind = _number(found["through"]), int(_number(found["behind"]))
-            return Offsite(_number(found["at"]), whole_at, through, behind, str(found["trouble"]))
+            limit = _number(found.get("rpo_limit_s") or 0)
+            return Offsite(_number(found["at"]), whole_at, through, behind, str(found["trouble"]), limit)
         except FileNotFoundError:
             return None
         except (OSError, ValueError, TypeError, KeyError) as error:

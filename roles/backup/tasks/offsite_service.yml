@@ -14,7 +14,7 @@
     owner: root
     group: root
     mode: "0644"
-  loop: [offsite.service, offsite.timer]
+  loop: [offsite.service, offsite.timer, offsite-binlog.service]
   loop_control:
     loop_var: __backup_item
   register: __backup_offsite_written
@@ -23,6 +23,21 @@
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __backup_offsite_written is changed  # noqa: no-handler - has to be before the start
+
+# A copy that began with another configuration may be uploading the binlog too. The timer resumes it.
+- name: Off-site | Stop a running copy if the configuration changed
+  ansible.builtin.systemd_service:
+    name: lossless-mysql-ha-offsite.service
+    state: stopped
+  when: __backup_offsite_configured is changed  # noqa: no-handler - has to be before the start
+
+- name: Off-site | Start or stop the continuous copy of the binlog
+  ansible.builtin.systemd_service:
+    name: lossless-mysql-ha-offsite-binlog.service
+    state: "{{ __backup_running if backup_offsite_rpo | default(300) | int else 'stopped' }}"
+    enabled: "{{ backup_offsite_rpo | default(300) | int != 0 }}"
+  vars:
+    __backup_running: "{{ 'restarted' if __backup_offsite_written is changed or __backup_offsite_configured is changed else 'started' }}"
 
 - name: Off-site | Enable the timer
   ansible.builtin.systemd_service:

@@ -1,6 +1,6 @@
 ---
 # Entry point: makes this host able to restore, without any database host, and starts no service. It downloads what
-# the mysql_ha_restore_* target needs from the off-site copy, unless the repository has it.
+# the recovery target needs from the off-site copy, unless the repository has it.
 # Sets backup_restore_prepared: false only in check mode, if the software or the repository is not on the host yet.
 - name: Prepare | Check the source of a copy
   ansible.builtin.assert:
@@ -93,6 +93,7 @@
           before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
           without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
           backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') }}"
+          timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int }}"
       when:
         - __backup_from.remote != ''
         - not ansible_check_mode or ['rclone', 'library'] | difference(__backup_has) | length == 0
@@ -105,6 +106,10 @@
       when:
         - ansible_check_mode and __backup_from.remote != '' and 'repository' not in __backup_has
         - "['rclone', 'library'] | difference(__backup_has) | length > 0"
+
+    - name: Prepare | Install the encryption keys
+      ansible.builtin.include_tasks: key.yml
+      when: not ansible_check_mode or 'programs' in __backup_has
 
     - name: Prepare | Record whether a restore can be planned
       ansible.builtin.set_fact:

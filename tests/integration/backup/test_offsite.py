@@ -3,12 +3,17 @@
 
 from __future__ import annotations
 
+import base64
+import contextlib
 import dataclasses
 import json
+import math
 import os
+import signal
 import socket
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,14 +21,20 @@ from typing import Any
 import pytest
 import s3
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, manifest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import bring, copy, fetch_files
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import read_chunks
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import bring, copy, fetch_files, follow
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.remote import Rclone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import environment
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import contents
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
-from test_binlog_stream import ACCOUNT, PASSWORD, USER, until_has, writing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from test_binlog_stream import ACCOUNT, PASSWORD, USER, executed, until_has, writing
+from waiting import eventually
 
 from harness.streaming import Service
 from tests.unit.backup.fake_remote import lies_in, small, written
@@ -33,7 +44,7 @@ from tests.unit.backup.world import World
 class Host:
     """A backup host that uploads through a write-once account."""
 
-    def __init__(self, place: Path, account: s3.Account, directory: Path, cluster: str = "ledger") -> None:
+    def __init__(self, place: Path, account: s3.Account, directory: Path, cluster: str = "ledger", **more: Any) -> None:
         self.directory = directory
         self.account = account
         self._asked = place / "asked"
@@ -44,7 +55,7 @@ class Host:
         given = {"cluster": cluster, "directory": str(directory), "remote": "offsite:bucket/ledger"}
         given |= {"rclone_config": str(s3.configuration(account, place / "rclone.conf")), "rclone": str(program)}
         self._config = place / f"{directory.name}.json"
-        self._config.write_text(json.dumps(given))
+        self._config.write_text(json.dumps({**given, **more}))
         self._config.chmod(0o600)
 
     def run(self, module: Any, *arguments: str, fault: str = "", tries: int = 2) -> tuple[int, Any]:
@@ -55,6 +66,28 @@ class Host:
         done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=300, check=False)
         assert s3.SECRET not in done.stdout + done.stderr + self._asked.read_text()
         return done.returncode, json.loads(done.stdout) if done.stdout else done.stderr
+
+    @contextlib.contextmanager
+    def following(self) -> Iterator[subprocess.Popen[bytes]]:
+        """Run the service that uploads the binlog."""
+        command = [sys.executable, "-m", follow.__name__, "--config", str(self._config)]
+        with subprocess.Popen(command, env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    def rpo(self) -> float:
+        """Return the off-site RPO that the catalogue shows."""
+        offsite = catalogue(read(Repository.open(str(self.directory))), 1.0, time.time()).offsite
+        return math.inf if offsite is None or offsite.rpo_s is None else offsite.rpo_s
+
+    def worst_rpo(self, seconds: float) -> float:
+        found, until = 0.0, time.monotonic() + seconds
+        while time.monotonic() < until:
+            found = max(found, self.rpo())
+            time.sleep(0.1)
+        return found
 
 
 @pytest.fixture
@@ -158,6 +191,70 @@ def test_archiver_resumes_after_download_to_new_host(lossless: Any, account: s3.
         until_has(service, primary)
     assert [each["reason"] for each in service.entries("epoch")] == [index.START], "no new epoch and no gap"
     assert verify(Repository.open(str(tmp_path / "new" / "repository"))).problems == ()
+
+
+RPO = 15
+
+
+def _pretend_full_backup(directory: Path, gtids: str) -> None:
+    """Add the manifest of a backup with these transactions: without one, nothing counts as restorable."""
+    made = dataclasses.replace(small().backups[0].full.manifest, cluster="scratch", files=())
+    made = dataclasses.replace(made, gtids=GtidSet.parse(gtids), started_at=time.time(), finished_at=time.time())
+    (directory / "full" / made.name).mkdir()
+    (directory / "full" / made.name / "manifest.json").write_text(manifest.text(made))
+
+
+@pytest.mark.long
+@pytest.mark.timeout(220)
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_open_file_is_off_site_within_the_rpo(
+    lossless: Any, account: s3.Account, tmp_path: Path, encrypted: bool
+) -> None:
+    """Quiet, under writes and across a crash of the archiver. Then the host is lost, and a new one continues."""
+    primary, key = lossless.servers[0], os.urandom(32)
+    primary.sql(*ACCOUNT)
+    for name in ("old", "new"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "key").write_bytes(base64.b64encode(key))
+    (tmp_path / "key").chmod(0o600)
+    options = {"ca": str(lossless.farm.files / "ca.pem"), "key_file": str(tmp_path / "key") if encrypted else ""}
+    archiver = ([("s1", primary.address, 3306)], USER, PASSWORD)
+    old = Host(tmp_path, account, tmp_path / "old" / "repository", "scratch", rpo=RPO)
+    with Service(tmp_path / "old", *archiver, compress=True, **options) as service:
+        with writing(primary):
+            eventually(lambda: service.durable)
+        until_has(service, primary)
+        _pretend_full_backup(old.directory, executed(primary))
+        assert old.run(copy)[0] == 0
+        with old.following():
+            eventually(lambda: old.rpo() < RPO)
+            quiet = old.worst_rpo(RPO + 2)
+            with writing(primary):
+                busy = old.worst_rpo(RPO + 2)
+            for _crash in range(2):
+                service.end(signal.SIGKILL)
+                service.start()
+                primary.sql("INSERT INTO app.t (text) VALUES ('in the open file')")
+                acknowledged, at = executed(primary), time.time()
+                eventually(lambda at=at: time.time() - old.rpo() > at)
+        print(f"off-site RPO with a limit of {RPO} s: {quiet:.1f} s quiet, {busy:.1f} s under writes")
+        assert max(quiet, busy) < RPO
+        primary.sql("INSERT INTO app.t (text) VALUES ('not uploaded')")
+        eventually(lambda: old.rpo() > RPO / 2)
+
+    new = Host(tmp_path, account, tmp_path / "new" / "repository", "scratch", rpo=RPO)
+    code, found = new.run(bring)
+    assert (code, found["missing"]) == (0, {})
+    (part,) = new.directory.glob("stream/*/*.part*")
+    has = contents.read(read_chunks(str(part), key, unfinished=True))
+    assert has.previous is not None and has.gtids and has.previous | has.gtids == GtidSet.parse(acknowledged)
+    assert (b"in the open file" in part.read_bytes()) != encrypted
+    with Service(tmp_path / "new", *archiver, compress=True, **options) as service, new.following():
+        primary.sql("FLUSH BINARY LOGS", "INSERT INTO app.t (text) VALUES ('on the new host')")
+        at = time.time()
+        eventually(lambda: time.time() - new.rpo() > at)
+    assert [each["reason"] for each in service.entries("epoch")] == [index.START], "no new epoch and no gap"
+    assert verify(Repository.open(str(new.directory)), key).problems == () and account.refused == []
 
 
 @pytest.mark.timeout(120)

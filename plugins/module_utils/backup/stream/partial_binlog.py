@@ -20,6 +20,8 @@ from ..file_codec import ENC, FileCodec
 from .contents import Contents, GtidCollector, read
 
 ENDING = ".part"
+_MODE = 0o644
+"""The off-site user reads the file while it grows. The mode of the repository's directory keeps all others out."""
 _CHUNK = 1 << 20
 Bytes = Union[bytes, bytearray, memoryview]
 
@@ -35,7 +37,8 @@ class _Plain:
     """An unencrypted partial file."""
 
     def __init__(self, path: str, size: int) -> None:
-        self._handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o640)
+        self._handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, _MODE)
+        os.fchmod(self._handle, _MODE)
         os.ftruncate(self._handle, size)
         self._sha = hashlib.sha256()
         self._size = 0
@@ -73,7 +76,7 @@ class _Encrypted:
         temporary = f"{path}.new"
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
-        self._handle = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
+        self._handle = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, _MODE)
         self._writer = file_codec.Writer(self._handle, FileCodec(key))
         if size:
             for chunk in file_codec.read_chunks(source, key, unfinished=True):
