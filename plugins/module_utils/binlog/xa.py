@@ -95,7 +95,8 @@ def empty_as_sql(xid: str) -> bytes:
 def _begin(xid: str, format_statement: bytes = b"") -> bytes:
     # Gap locks that the original transactions did not hold could make one wait for another.
     isolation = b"SET SESSION transaction_isolation = 'READ-COMMITTED';\n"
-    return isolation + format_statement + f"XA START {xid};\n".encode()
+    # After a format description, the server takes a transaction without a GTID event for an anonymous one.
+    return isolation + format_statement + f"SET gtid_next = 'AUTOMATIC';\nXA START {xid};\n".encode()
 
 
 def _prepare(xid: str) -> bytes:
