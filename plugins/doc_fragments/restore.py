@@ -21,6 +21,7 @@ options:
   key_file:
     description:
       - The encryption key file, if the repository is encrypted.
+      - Keys from before a rotation are read from the directory of the same name with the suffix C(.d).
     type: path
   workers:
     description:

@@ -58,8 +58,8 @@ options:
     default: true
   key_file:
     description:
-      - A private file on the backup host with 32 random bytes in base64 (C(openssl rand -base64 32)). If set, every
-        file is encrypted (AES-256-GCM).
+      - A private file on the backup host with 32 random bytes in base64; see M(lossless.mysql_ha.mysql_backup_key). If
+        set, every file is encrypted (AES-256-GCM).
       - No backup can be read without this key. Keep a copy of it separate from the backups.
     type: path
   checksums:

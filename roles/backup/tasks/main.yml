@@ -32,6 +32,12 @@
       ansible.builtin.include_tasks: service.yml
       when: not (ansible_check_mode and __backup_users_made is changed)
 
+    - name: Switch the binlog archiver to a rotated key
+      ansible.builtin.include_tasks: key_restart.yml
+      when:
+        - not ansible_check_mode and __backup_keys.restart_archiver
+        - __backup_changed | intersect(['stream.service', 'stream']) | length == 0
+
     - name: Enable or disable scheduled restore verification
       ansible.builtin.include_tasks: "verification{{ '' if __backup_is_verified else '_stop' }}.yml"
       when: not ansible_check_mode

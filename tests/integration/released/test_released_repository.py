@@ -7,6 +7,7 @@ The repository is compressed and encrypted, and has the binlog of two primaries.
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import subprocess
@@ -43,7 +44,7 @@ def backup_host(farm):
         scratch.docker("rm", "-f", "-v", name, check=False)
 
 
-def run_module(host, module, **arguments):
+def run_module(host, module, status=0, **arguments):
     done = subprocess.run(
         ["docker", "exec", "-i", "--user", "mysql", host, "python3", "-m", f"{MODULES}.{module}"],
         input=json.dumps({"ANSIBLE_MODULE_ARGS": arguments}),
@@ -52,7 +53,7 @@ def run_module(host, module, **arguments):
         check=False,
         timeout=300,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
     return json.loads(done.stdout)
 
 
@@ -64,3 +65,32 @@ def test_restore_reaches_the_last_archived_transaction(backup_host, backup):
     rows = scratch.docker("exec", backup_host, "mysql", f"--defaults-file={restored['login']}", "-NBe", query)
     run_module(backup_host, "mysql_restore", into=into, state="absent")
     assert rows.split() == ["6", "30.00", "745"]
+
+
+@pytest.mark.long
+def test_every_reader_finds_the_old_key_after_a_rotation_and_a_missing_one_is_named(backup_host):
+    old, new = (STORED / "throwaway-test.key").read_text(), base64.b64encode(os.urandom(32)).decode()
+    repository, into = {**REPOSITORY, "key_file": "/srv/rotated.key"}, "/srv/restored/rotated"
+    scratch.docker("exec", "--user", "mysql", backup_host, "cp", "-p", "/srv/key", repository["key_file"])
+    assert run_module(backup_host, "mysql_backup_key", 1, **repository, owner="mysql", key=new)["code"] == (
+        "stored_key_differs"
+    )
+    rotated = run_module(backup_host, "mysql_backup_key", **repository, owner="mysql", key=new, old_keys=[old])
+    assert new not in json.dumps(rotated) and old.strip() not in json.dumps(rotated)
+    _current, retained = rotated["encryption_keys"]
+    assert retained["state"] == "old" and retained["binlog_files"] and len(retained["full_backups"]) == 2
+    assert run_module(backup_host, "mysql_binlog_stream", **repository, state="verified")["verified"]["files"]
+    assert run_module(backup_host, "mysql_binlog_stream", **repository, state="searched")["found"]
+    restored = run_module(backup_host, "mysql_restore", **repository, into=into)["restored"]
+    query = "SELECT COUNT(*) FROM kept.entry"
+    rows = scratch.docker("exec", backup_host, "mysql", f"--defaults-file={restored['login']}", "-NBe", query)
+    run_module(backup_host, "mysql_restore", into=into, state="absent")
+    assert rows.split() == ["745"]
+
+    scratch.docker("exec", backup_host, "rm", "-r", f"{repository['key_file']}.d")
+    for module, options in (
+        ("mysql_restore", {"into": into}),
+        ("mysql_binlog_stream", {"state": "searched"}),
+    ):
+        refused = run_module(backup_host, module, 1, **repository, **options)
+        assert refused["code"] == "stored_key_wrong" and retained["id"] in refused["msg"], refused
