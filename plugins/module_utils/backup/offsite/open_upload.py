@@ -96,9 +96,12 @@ class OpenFileUpload:
             head = increments.header(os.path.basename(path), {**status, "uploaded_at": self._clock()})
             mark, sha256 = self._spool(directory, head, file, begin, end)
         self._send(directory, Increment.of(transactions, float(status["at"]), begin.prefix, mark.prefix, sha256))
+        is_merged = begin.size < self._marks[-1].size
         if mark.size > self._marks[-1].size:
             self._marks.append(mark)
             self._unmerged += 1
+        if is_merged:
+            self._merge_from, self._unmerged = self._marks[-1], 0
         self._identity, self._transactions = identity, transactions
 
     def _resume(self, directory: str, file: BinaryIO, end: int, at: float) -> None:
@@ -117,9 +120,8 @@ class OpenFileUpload:
         last = self._marks[-1]
         if self._merge_from.size > last.size or end - self._merge_from.size >= MERGE_SIZE:
             self._merge_from, self._unmerged = last, 0
-        elif self._unmerged >= MERGE_COUNT and end > last.size and self._merge_from.size <= self._marks[0].size:
-            begin, self._merge_from, self._unmerged = self._merge_from, last, 0
-            return begin
+        elif self._unmerged >= MERGE_COUNT and end > last.size:
+            return self._merge_from
         return last
 
     def _spool(self, directory: str, head: bytes, file: BinaryIO, begin: _Mark, end: int) -> tuple[_Mark, str]:
