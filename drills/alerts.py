@@ -65,7 +65,7 @@ def _catalogue(cluster: str, unhealthy: bool) -> dict[str, Any]:
         "promise": {"days": 15, "state": "broken" if unhealthy else "kept"},
         "fulls": [{"finished_at": then, "proven_at": then, "verdict": "fail" if unhealthy else "pass"}],
         "stream": {"behind_s": 999 * unhealthy, "state": "streaming"},
-        "offsite": {"whole_at": then},
+        "offsite": {"whole_at": then, "rpo_s": 999 * unhealthy, "rpo_limit_s": 300},
         **{key: [{"start": then}] * unhealthy for key in ("gaps", "failed", "damages")},
     }
 

@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: part of the backup repository is unreadable"
           runbook: "Download it from the off-site copy, or take a full backup."
+      - alert: BackupOffsiteBehind
+        expr: mysql_ha_backup_offsite_rpo_seconds > mysql_ha_backup_offsite_rpo_limit_seconds
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.cluster }}: the off-site RPO exceeds its limit; losing the site would lose more than agreed"
+          runbook: "Run mysql-ha backups, and journalctl -u 'lossless-mysql-ha-offsite*' on the backup host."
       - alert: BackupNotOffsite
         expr: time() - mysql_ha_backup_offsite_whole_time_seconds > 86400
         labels: {severity: ticket}

@@ -43,7 +43,13 @@ backup_offsite_remote: ""
 backup_offsite_config: /etc/lossless-mysql-ha/backup/rclone.conf
 backup_offsite_on_calendar: "*:0/15"
 backup_offsite_bandwidth: 0
+backup_offsite_rpo: 300
 backup_offsite_bring_back: ""
+
+# --- the source of a copy of another cluster, for the entry point prepare_restore ---
+backup_restore_from_cluster: ""
+backup_restore_from_remote: ""
+backup_restore_from_directory: ""
 
 # --- the host ---
 # The __backup_ variables come from vars/<OS family>.yml, which is loaded after argument validation.

@@ -148,12 +148,32 @@ argument_specs:
         type: path
       backup_offsite_on_calendar:
         description:
-          - When to check for new files to copy, as a C(systemd.time) calendar expression.
+          - When to check for new full backups to copy, as a C(systemd.time) calendar expression. With
+            O(backup_offsite_rpo=0), also for closed binlog files.
         type: str
       backup_offsite_bandwidth:
         description:
-          - The bandwidth limit for off-site copies, in MiB/s. V(0) for no limit.
+          - The bandwidth limit for off-site copies, in MiB/s. V(0) for no limit. It applies to the binlog and to the
+            full backups separately.
         type: int
+      backup_offsite_rpo:
+        description:
+          - The limit of the off-site RPO in seconds, at least 10. The binlog, including its open file, is uploaded five
+            times within it, and an alert fires when it is exceeded. V(0) copies only closed files, on the schedule.
+        type: int
+      backup_restore_from_cluster:
+        description:
+          - For a copy of another cluster, that cluster's name. The playbook C(restore_cluster) sets it.
+        type: str
+      backup_restore_from_remote:
+        description:
+          - For a copy of another cluster, the C(rclone) remote path of its off-site copy, which is only read.
+        type: str
+      backup_restore_from_directory:
+        description:
+          - For a copy of another cluster, the directory on this host with its repository, or for the download from
+            O(backup_restore_from_remote). Every restore brings such a download up to date.
+        type: str
       backup_offsite_bring_back:
         description:
           - Set with C(-e) for one run on a new backup host. V(all) downloads the whole repository from

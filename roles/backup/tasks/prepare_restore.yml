@@ -5,13 +5,13 @@
 - name: Prepare | Check the source of a copy
   ansible.builtin.assert:
     that:
-      - backup_restore_from_cluster | default('') != '' and backup_restore_from_directory | default('') is match('/')
-      - not (backup_restore_from_directory | default('') | normpath ~ '/').startswith(backup_directory | normpath ~ '/')
+      - backup_restore_from_cluster != '' and backup_restore_from_directory is match('/')
+      - not (backup_restore_from_directory | normpath ~ '/').startswith(backup_directory | normpath ~ '/')
     fail_msg: >-
       To download another cluster's backups, set backup_restore_from_cluster, and backup_restore_from_directory to an
       absolute path outside {{ backup_directory }}. Nothing was changed.
     quiet: true
-  when: backup_restore_from_remote | default('') != ''
+  when: backup_restore_from_remote != ''
 
 - name: Prepare | Gather the operating system facts
   ansible.builtin.setup:
@@ -24,11 +24,11 @@
 
 - name: Prepare | Install and download
   vars:
-    __backup_is_copy: "{{ backup_restore_from_directory | default('') != '' }}"
+    __backup_is_copy: "{{ backup_restore_from_directory != '' }}"
     __backup_from:
-      cluster: "{{ backup_restore_from_cluster | default('') if __backup_is_copy else backup_cluster }}"
-      directory: "{{ backup_restore_from_directory | default('') or backup_directory }}"
-      remote: "{{ backup_restore_from_remote | default('') if __backup_is_copy else backup_offsite_remote }}"
+      cluster: "{{ backup_restore_from_cluster if __backup_is_copy else backup_cluster }}"
+      directory: "{{ backup_restore_from_directory or backup_directory }}"
+      remote: "{{ backup_restore_from_remote if __backup_is_copy else backup_offsite_remote }}"
     __backup_has: "{{ __backup_probe.stdout_lines }}"
     __backup_credentials_line: "{{ __backup_has | select('match', 'credentials ') | first | default('') }}"
   block:

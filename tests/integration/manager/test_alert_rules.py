@@ -29,6 +29,7 @@ CASES = {
     "BackupNotRestored": ("backup_last_restored_time_seconds", f"-{7 * DAY}+0", f"-{8 * DAY}+0", 1),
     "BackupRestoreFailed": ("backup_failed_restores", "0+0", "1+0", 0),
     "BackupDamaged": ("backup_damaged_parts", "0+0", "1+0", 0),
+    "BackupOffsiteBehind": ("backup_offsite_rpo_seconds", "120+0", "121+0", 1),
     "BackupNotOffsite": ("backup_offsite_whole_time_seconds", "0+0", f"-{DAY}+0", 1),
     "BackupHostSilent": ("backup_host_up", "1+0", "0+0", 10),
 }
@@ -36,8 +37,9 @@ CASES = {
 
 def case(name, metric, healthy, bad, minutes):
     series = [
-        {"series": f'mysql_ha_{metric}{{cluster="{cluster}",state="broken"}}', "values": f"{values}x{minutes + 1}"}
-        for cluster, values in (("well", healthy), ("ill", bad))
+        {"series": f'mysql_ha_{each}{{cluster="{cluster}",state="broken"}}', "values": f"{values}x{minutes + 1}"}
+        for cluster, given in (("well", healthy), ("ill", bad))
+        for each, values in ((metric, given), ("backup_offsite_rpo_limit_seconds", "120+0"))
     ]
     firing = f'count by (cluster) (ALERTS{{alertname="{name}",alertstate="firing"}})'
     asked = [{"expr": firing, "eval_time": f"{minutes}m", "exp_samples": [{"labels": '{cluster="ill"}', "value": 1}]}]

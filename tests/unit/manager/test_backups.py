@@ -374,7 +374,8 @@ def test_backups_command_queries_manager(tmp_path: Path) -> None:
 def copied(**changes: Any) -> dict[str, Any]:
     """Build a backup status with an off-site copy."""
     data = backups(5)
-    given = {"at": NOW, "whole_at": NOW - 900, "through": NOW - 3600, "behind": 0, "trouble": "", **changes}
+    given = {"at": NOW, "whole_at": NOW - 900, "through": NOW - 3600, "behind": 0, "trouble": ""}
+    given = {**given, "rpo_s": 40.0, "rpo_limit_s": 300.0, **changes}
     return {**data, "catalogue": {**data["catalogue"], "offsite": given}}
 
 
@@ -395,6 +396,20 @@ def test_offsite_status_is_shown() -> None:
     found = backup_status.assess_backups({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
     assert found is not None and "lossless-mysql-ha-offsite" in found.next_step
     assert any("no route" in sentence for sentence in found.why)
+
+
+def test_offsite_rpo_is_shown_and_needs_attention_past_its_limit() -> None:
+    def shown(data: dict[str, Any]) -> tuple[str, bool]:
+        found = backup_status.assess_backups({"backups": data}, NOW)
+        assert found is not None and "off-site RPO" in dict(found.facts)
+        text = metrics.render(status({"ledger": cluster(backups=data)}), (), NOW)
+        return re.findall(r"^mysql_ha_backup_offsite_rpo_seconds.* (.*)", text, re.MULTILINE)[0], found.attention
+
+    assert shown(copied()) == ("40", False)
+    assert shown(copied(rpo_s=301)) == ("301", True)
+    assert shown(copied(rpo_s=301, rpo_limit_s=0)) == ("301", False)
+    assert shown(copied(rpo_s=None)) == ("+Inf", True)
+    assert shown({**copied(), "trouble": "no route", "known_at": NOW - 280}) == ("320", True)
 
 
 def test_backup_metrics_match_alert_rules() -> None:

@@ -8,10 +8,12 @@ Its key ``promise`` describes the PITR window.
 from __future__ import annotations
 
 import dataclasses
+import math
 from typing import Any, Iterator, Mapping, Optional
 
 from ...coerce import mapping, real, sequence, utc
 from ...units import format_duration
+from . import offsite_rpo
 from .formatting import age
 from .member_status import Fields
 
@@ -74,7 +76,9 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
     ]
     offsite = mapping(data.get("offsite"))
     lacking = age(offsite.get("whole_at"), now)
-    lacks_copies = lacking is not None and lacking > OFFSITE_AFTER
+    is_late = offsite_rpo.is_exceeded(cluster, now)
+    lacks_copies = is_late or (lacking is not None and lacking > OFFSITE_AFTER)
+    why += ["The off-site RPO exceeds its limit."] if is_late else []
     why += [f"The off-site copy is failing: {offsite['trouble']}."] if offsite.get("trouble") else []
     steps = [
         window.get("mend") if state == BROKEN else "",
@@ -103,7 +107,7 @@ def _needs_operator(window: Fields, state: str) -> bool:
 _UNREACHABLE_HINT = (
     "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check that the manager can reach it."
 )
-_OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u lossless-mysql-ha-offsite on the backup host."
+_OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u 'lossless-mysql-ha-offsite*' on the backup host."
 
 
 def _capitalize(value: Any) -> str:
@@ -205,3 +209,7 @@ def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str
         left = real(offsite.get("behind"))
         through = f"complete until {utc(offsite['through'])}" if real(offsite.get("through")) else "nothing yet"
         yield "off-site", f"{through}, {left:g} pending" if left else through
+    rpo, limit = offsite_rpo.measured(cluster, now), offsite_rpo.limit(cluster)
+    if rpo is not None:
+        shown = "unlimited" if math.isinf(rpo) else format_duration(rpo)
+        yield "off-site RPO", f"{shown} (limit {format_duration(limit)})" if limit else shown

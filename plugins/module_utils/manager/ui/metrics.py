@@ -12,7 +12,7 @@ from ...coerce import mapping, real
 from ...prometheus import Labels, Sample, family
 from .. import readiness
 from ..verdict import VERDICTS
-from . import backup_status, member_status, severity
+from . import backup_status, member_status, offsite_rpo, severity
 
 Family = tuple[str, str, str, Iterable[Sample]]
 """Name, type, help, samples."""
@@ -273,6 +273,18 @@ def _backups(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
         ("mysql_ha_backup_offsite_behind_parts", "Files and full backups that are not off-site yet.", "behind"),
     ):
         yield name, "gauge", about, [(_cluster_labels(row), _number(offsite.get(key))) for row, offsite in copied]
+    yield (
+        "mysql_ha_backup_offsite_rpo_seconds",
+        "gauge",
+        "Age of the latest point in time that the off-site copy alone can restore; +Inf if there is none.",
+        [(_cluster_labels(row), offsite_rpo.measured(row.cluster, now)) for row, _offsite in copied],
+    )
+    yield (
+        "mysql_ha_backup_offsite_rpo_limit_seconds",
+        "gauge",
+        "The configured off-site RPO.",
+        [(_cluster_labels(row), offsite_rpo.limit(row.cluster)) for row, _offsite in copied],
+    )
     yield (
         "mysql_ha_backup_damaged_parts",
         "gauge",
