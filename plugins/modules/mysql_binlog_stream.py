@@ -51,6 +51,11 @@ options:
   table:
     description:
       - The table to search for, as C(schema.table); by default all tables. For O(state=searched).
+      - Several tables are separated by commas.
+    type: str
+  schema:
+    description:
+      - Instead of O(table), a schema, or several separated by commas. Finds DROP DATABASE and changes to its tables.
     type: str
   since:
     description:
@@ -189,6 +194,7 @@ SPEC = {
     "key_file": {"type": "path", "no_log": False},
     "within": {"type": "float", "default": 60.0},
     "table": {"type": "str"},
+    "schema": {"type": "str"},
     "since": {"type": "str"},
     "until": {"type": "str"},
     "timeline": {"type": "int", "default": 0},
@@ -210,6 +216,7 @@ def work(params, check_mode, _warn):
             params["since"],
             params["until"],
             thorough=params["thorough"],
+            schema=params["schema"],
             timeline=params["timeline"],
         )
         return glue.Outcome(False, {"status": control.status(directory), **found})
@@ -225,7 +232,7 @@ def work(params, check_mode, _warn):
 
 
 def main():
-    glue.run(SPEC, work)
+    glue.run(SPEC, work, mutually_exclusive=[["table", "schema"]])
 
 
 if __name__ == "__main__":

@@ -197,7 +197,7 @@ next_step:
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run, search, target
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names, run, target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 
@@ -243,7 +243,7 @@ def work(params, check_mode, warn):
             ),
             cluster=params["cluster"] or "",
             without=target.expand_gtids(params["without"]),
-            tables=[search.parse_table_name(table) for table in params["tables"]],
+            tables=[name for text in params["tables"] for name in object_names.parse_table_names(text)],
             key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",

@@ -7,7 +7,7 @@ Only one event is in memory at a time, whatever the size of the transaction.
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Optional
+from typing import Collection, Iterable, Optional
 
 from ..binlog import events
 from ..binlog.cascades import folded
@@ -37,12 +37,18 @@ class RowChanges:
     tables: set[str] = dataclasses.field(default_factory=set)
 
 
+def is_wanted(named: TableName, wanted: Collection[TableName]) -> bool:
+    """Return whether this table or its schema is among the folded names."""
+    name = folded(named)
+    return name in wanted or TableName(name.schema, "") in wanted
+
+
 def summarize_changes(
-    transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False
+    transaction: Iterable[Content], wanted: Collection[TableName], *, count: bool = False
 ) -> dict[str, RowChanges]:
     """Return the totals of a transaction, keyed by ``write``, ``update`` and ``delete``.
 
-    :param table: the table to report on; None for all tables.
+    :param wanted: the tables and schemas to report on, as ``folded`` returns them; empty for all tables.
     :param count: also count rows, which is many times slower.
     """
     found: dict[str, RowChanges] = {}
@@ -53,7 +59,7 @@ def summarize_changes(
             thread = int.from_bytes(body[:4], "little")
         elif kind == Kind.TABLE_MAP:
             mapped = events.decode_table_map(body, form)
-            if table is None or folded(TableName(mapped.schema, mapped.table)) == folded(table):
+            if not wanted or is_wanted(TableName(mapped.schema, mapped.table), wanted):
                 matching_tables[mapped.table_id] = f"{mapped.schema}.{mapped.table}"
                 count = count and _count_rows(decoder, Content(kind, body, form)) is not None
         elif matching_tables and kind in ROWS_KINDS:

@@ -72,7 +72,8 @@ def find_existing_copy(request: Request, *, check_only: bool = False) -> Optiona
 def _satisfies(metadata: Mapping[str, Any], request: Request) -> bool:
     """Return whether the copy satisfies the request. A partial copy never satisfies a request for a full one."""
     restored_tables = set(metadata.get("tables") or ())
-    spec = set(request.table_names)
+    folds = "--lower-case-table-names=1" in metadata.get("options", ())
+    spec = {name.lower() if folds else name for name in request.table_names}
     return metadata.get("asked") == request.asked and (not restored_tables or (bool(spec) and spec <= restored_tables))
 
 

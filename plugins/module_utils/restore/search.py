@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import heapq
 import itertools
 import os
@@ -29,15 +30,16 @@ from ..binlog.cascades import folded
 from ..binlog.events import HEADER_LENGTH, Kind
 from ..binlog.files import membership
 from ..binlog.rows import without_secrets
-from ..binlog.statement_names import TableName, name_at, tokens_of
+from ..binlog.statement_names import TableName
 from ..binlog.statement_scope import DDL, NOTHING, StatementScope, scope_of
 from ..binlog.transaction_scanner import ScannedTransaction, TransactionScanner
 from ..coerce import utc
-from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from . import wait_for_archiver
-from .changed_rows import RowChanges, TransactionReader, summarize_changes
+from .changed_rows import RowChanges, TransactionReader, is_wanted, summarize_changes
+from .object_names import parse_names
+from .object_names import parse_table_name as parse_table_name
 from .target import Moment, Newest
 from .timeline_choice import choose_timeline
 from .timestamps import parse
@@ -61,7 +63,8 @@ class SearchCriteria:
     """Search criteria.
 
     ``table``: None for any table. ``since``, ``until``: microseconds since the epoch. ``most``: maximum statements
-    reported for each kind. ``thorough``: also examine small transactions.
+    reported for each kind. ``thorough``: also examine small transactions. ``others``: further tables. A name
+    without a table stands for a schema and everything in it.
     """
 
     table: Optional[TableName] = None
@@ -69,6 +72,12 @@ class SearchCriteria:
     until: int = _FOREVER
     most: int = 20
     thorough: bool = False
+    others: tuple[TableName, ...] = ()
+
+    @functools.cached_property
+    def wanted(self) -> frozenset[TableName]:
+        """Return the names in a form for any letter case; empty for any table."""
+        return frozenset(folded(each) for each in (self.table, *self.others) if each is not None)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,37 +132,37 @@ def run_search(
     *,
     thorough: bool,
     timeline: int = 0,
+    schema: Optional[str] = None,
 ) -> dict[str, object]:
     """Run a search from module options. Return the matches and whether every transaction was examined.
 
     :param timeline: 0 for the one that was in production at ``until``, or else the current one.
     :raises HaError: ``restore_target_unclear``, ``timeline_unknown``; see also ``search``.
     """
-    criteria = SearchCriteria(
-        parse_table_name(table) if table else None, parse(since) if since else 0, parse(until) if until else _FOREVER
-    )
-    repository = Repository.open(directory)
-    contents = wait_for_archiver.read(repository)
-    chosen = choose_timeline(Lineage(contents), Newest() if timeline else Moment(criteria.until), timeline)
-    if isinstance(chosen, Reason):
-        raise Refusal((chosen,)).as_error()
-    files = list(_files(repository, ArchivedBinlog(contents, chosen), criteria))
+    first, *others = parse_names(table or None, schema or None) or (None,)
+    period = (parse(since) if since else 0, parse(until) if until else _FOREVER)
+    criteria = SearchCriteria(first, *period, others=tuple(filter(None, others)))
+    files, chosen = _timeline_files(directory, criteria, timeline)
     criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= THOROUGH_LIMIT)
     found = search(files, criteria, file_codec.read_key(key_file) if key_file else None)
     return {"found": [each.as_result() for each in found], "thorough": criteria.thorough, "timeline": chosen}
 
 
-def parse_table_name(text: str) -> TableName:
-    """Parse ``schema.table`` as given by the user. Names with dashes are accepted with or without backticks."""
-    tokens = list(tokens_of(text)) if "`" in text else text.strip().partition(".")
-    named, end = name_at(tokens, 0, "") if "`" in text else (TableName(tokens[0], tokens[2]), len(tokens))
-    if named is None or not all(named) or end < len(tokens):
-        raise HaError(
-            "restore_target_unclear",
-            f"{text!r} is not a valid schema.table name",
-            next_step="Write schema.table, with backticks if the schema name contains a dot: `my.shop`.orders.",
-        )
-    return named
+def archived_files(directory: str, timeline: int) -> list[File]:
+    """Return all binlogs of a timeline, in order. 0 is the current timeline.
+
+    :raises HaError: ``timeline_unknown``.
+    """
+    return _timeline_files(directory, SearchCriteria(), timeline)[0]
+
+
+def _timeline_files(directory: str, criteria: SearchCriteria, timeline: int) -> tuple[list[File], int]:
+    repository = Repository.open(directory)
+    contents = wait_for_archiver.read(repository)
+    chosen = choose_timeline(Lineage(contents), Newest() if timeline else Moment(criteria.until), timeline)
+    if isinstance(chosen, Reason):
+        raise Refusal((chosen,)).as_error()
+    return list(_files(repository, ArchivedBinlog(contents, chosen), criteria)), chosen
 
 
 class File(NamedTuple):
@@ -245,12 +254,18 @@ def _queries(head: ScannedTransaction, heads: TransactionScanner) -> Iterator[ev
 def _concerns(reach: StatementScope, criteria: SearchCriteria) -> bool:
     if reach == NOTHING or criteria.table is None or reach.everything:
         return reach != NOTHING
-    wanted = folded(criteria.table)
-    return any(folded(each) in (wanted, TableName(wanted.schema, "")) for each in reach.named)
+    schemas = {each.schema for each in criteria.wanted}
+    return any(
+        is_wanted(each, criteria.wanted) or (not each.table and folded(each).schema in schemas) for each in reach.named
+    )
 
 
 def _names_table(found: Match, criteria: SearchCriteria) -> bool:
-    return criteria.table is None or ".".join(criteria.table).lower() in map(str.lower, found.tables)
+    wanted = [f"{each.schema}.{each.table}" for each in criteria.wanted]
+    names = (f"{name.casefold()}." for name in found.tables)
+    return not wanted or any(
+        name.startswith(each if each.endswith(".") else f"{each}.") for name in names for each in wanted
+    )
 
 
 def affects_table(head: ScannedTransaction, heads: TransactionScanner, criteria: SearchCriteria) -> bool:
@@ -294,7 +309,7 @@ def _changed(
     if heads.form is None:
         return {}
     try:
-        return summarize_changes(log.transaction(head.offset, head.length, heads.form), criteria.table, count=count)
+        return summarize_changes(log.transaction(head.offset, head.length, heads.form), criteria.wanted, count=count)
     except EOFError:
         return {}
 
