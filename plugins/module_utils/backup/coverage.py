@@ -435,6 +435,13 @@ def in_production(found: Iterable[RestorableRange], start: float, end: float) ->
     )
 
 
+def production_ranges(contents: Contents) -> tuple[RestorableRange, ...]:
+    """Return the restorable ranges of all timelines, each limited to its time in production."""
+    lineage = Lineage(contents)
+    by_timeline = ranges_by_timeline(contents).items()
+    return tuple(reach for n, each in by_timeline for reach in in_production(each.values(), *lineage.period(n)))
+
+
 def current_backups(contents: Contents) -> tuple[FullBackup, ...]:
     """Return the full backups that are a past state of the cluster in production."""
     return tuple(filter(ArchivedBinlog(contents).serves, contents.fulls))

@@ -76,7 +76,9 @@ def begin(
     with repository.writing(STREAM, _LOCK_TIMEOUT), contextlib.closing(Archive(repository, codec)) as archive:
         archive.wait_for_finalized()
         contents = repository_reader.read(repository)
-        lineage = Lineage(contents)
+        existing, lineage = begun_by(contents, run_id), Lineage(contents)
+        if existing is not None:
+            return existing
         if parent not in lineage.timelines:
             raise HaError(
                 "timeline_unknown",

@@ -8,7 +8,7 @@ import math
 from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 
 from ..backup.contents import Contents, FullBackup
-from ..backup.coverage import ArchivedBinlog, RestorableRange, RollForwardFile
+from ..backup.coverage import ArchivedBinlog, RestorableRange, RollForwardFile, production_ranges
 from ..backup.lineage import Lineage
 from ..backup.manifest import CLONE, MYDUMPER, MYSQLDUMP, PHYSICAL, XTRABACKUP, Manifest
 from ..coerce import utc
@@ -207,12 +207,13 @@ def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[
         )
     if isinstance(target, Moment):
         moment = target.at / 1e6
-        before = max((reach.span.end for reach in reaches.values() if reach.span.end < moment), default=None)
-        after = min((reach.span.start for reach in reaches.values() if reach.span.start > moment), default=None)
+        ranges = tuple(reaches.values()) if spec.backup or spec.timeline else production_ranges(contents)
+        before = max((reach.span.end for reach in ranges if reach.span.end < moment), default=None)
+        after = min((reach.span.start for reach in ranges if reach.span.start > moment), default=None)
         # Round into the PITR window, so that each suggestion can be typed as shown.
         whole = [rounded(each) for each, rounded in ((before, math.floor), (after, math.ceil)) if each is not None]
         nearest = " and ".join(map(utc, whole))
-        why = next((reach.why for reach in reaches.values() if reach.span.end == before and reach.why), "")
+        why = next((reach.why for reach in ranges if reach.span.end == before and reach.why), "")
         return Reason(
             "restore_unreachable",
             f"{utc(moment)} cannot be restored{f': {why}' if why else ''}; the nearest restorable time is {nearest}",

@@ -62,6 +62,24 @@ def predict(plan: RestorePlan, target: Target, read: ReadFile) -> Prediction:
     )
 
 
+def cut_off(plan: RestorePlan, gtids: GtidSet, *, reached: bool) -> GtidSet:
+    """Return the transactions that a restore needs, but does not get because a file is cut before them.
+
+    A file ends at its first transaction past a fork. Inherited ones can follow that, if the timeline was restored from
+    a backup of a server that committed in another order.
+
+    :param gtids: the transactions that were read; ``reached``: reading ended at the target.
+    """
+    for file in plan.files:
+        entry = file.entry
+        if entry is None or not entry.gtids & file.without:
+            continue
+        missing = entry.gtids - file.without - plan.full.gtids - gtids
+        if missing and (not reached or gtids - entry.previous - entry.gtids):
+            return missing
+    return EMPTY
+
+
 def _is_restored_whole(file: RollForwardFile, target: Target) -> bool:
     entry = file.entry
     if entry is None or entry.gtids & file.without:

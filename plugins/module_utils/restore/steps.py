@@ -216,6 +216,15 @@ class RestoreJob:
                     evidence={"file": status.file, "missing": str(missing)},
                     next_step="Restart the binlog archiver, which fetches the rest again, or choose an earlier target.",
                 )
+        cut_off = prediction.cut_off(self.plan, gtids, reached=reached)
+        if cut_off:
+            raise HaError(
+                "restore_unreachable",
+                f"timeline {self.plan.timeline} cannot be restored from {full.name}: in the archived binlog, {cut_off}"
+                " follows transactions that the timeline discarded",
+                evidence={"backup": full.name, "missing": str(cut_off)},
+                next_step="Set mysql_ha_restore_backup to a newer backup that mysql-ha backups lists.",
+            )
         if isinstance(target, (Through, Before)) and not reached:
             raise HaError(
                 "restore_unreachable",

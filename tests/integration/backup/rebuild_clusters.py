@@ -149,6 +149,7 @@ class Backups:
         restored = restoring.restore(request, lambda _line: None)
         expected = str(predicted.gtids), predicted.last_at, predicted.transactions, predicted.plan.timeline
         assert tuple(restored[key] for key in ("gtid_executed", "last_at", "transactions", "timeline")) == expected
+        print(f"restored timeline {restored['timeline']}: {restored['phases']}")
         return restored
 
     def rows(self, request: Any) -> tuple[int, list[int]]:

@@ -26,25 +26,22 @@ def run_scenario(name, *options, prepare="true"):
     )
     try:
         scratch.docker("exec", container, "sh", "-c", f"{prepare} && chown -R mysql: /srv")
-        program = ["python3", str(Path(__file__).with_name("rebuild_clusters.py")), name]
+        program = ["python3", "-u", str(Path(__file__).with_name("rebuild_clusters.py")), name]
         command = ["docker", "exec", "--user", "mysql", container, *program]
-        return subprocess.run(command, capture_output=True, text=True, check=False)
+        return subprocess.run(command, check=False).returncode
     finally:
         scratch.docker("rm", "-f", "-v", container, check=False)
 
 
 def test_each_timeline_is_restored_after_two_rollbacks_and_one_by_hand():
-    done = run_scenario("fork_twice")
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert run_scenario("fork_twice") == 0
 
 
 def test_remaining_binlog_is_archived_from_a_replica_that_is_behind_or_ahead():
-    done = run_scenario("archive_from_replica")
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert run_scenario("archive_from_replica") == 0
 
 
 @pytest.mark.skipif(not STORED.is_dir(), reason=f"{STORED} does not exist; set RELEASED_DATA")
 def test_repository_of_the_last_release_is_continued_by_a_new_timeline():
     unpack = "tar xzf /stored/backup-repository.tgz -C /srv && install -m 0600 /stored/throwaway-test.key /srv/key"
-    done = run_scenario("continue_released", "-v", f"{STORED}:/stored:ro", prepare=unpack)
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert run_scenario("continue_released", "-v", f"{STORED}:/stored:ro", prepare=unpack) == 0

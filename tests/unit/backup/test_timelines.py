@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import random
+import re
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, retention, timeline
@@ -14,10 +15,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.admission import Admission
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import backup_timelines
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import backup_timelines, terminal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import timeline as page
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.prediction import cut_off
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Before, Newest, Through
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.forks import START, Cluster, Commit, at, gtids
@@ -92,6 +94,7 @@ def test_outage_is_restorable_only_if_the_replaced_timeline_is_complete(complete
         return
     why = "timeline 1 ended, and its last transactions may not have been archived"
     assert [(gap.end, gap.why) for gap in gaps] == [(cluster.began, why)]
+    assert (found.evidence["before"], found.evidence["after"]) == (gaps[0].start, cluster.began)
     assert (found.code, why in found.message, cluster.plan(timeline=1).ends_early) == ("restore_unreachable", True, why)
 
 
@@ -120,6 +123,19 @@ def test_base_known_only_from_a_backup_is_not_restored_from_an_older_one():
     assert cluster.restore(at(new.at)) == cluster.state
     assert cluster.restore(at(new.at), backup=first).code == "restore_unreachable"
     assert "from before timeline 2 are not in any archived file" in cluster.plan(backup=first).ends_early
+
+
+def test_inherited_transaction_behind_a_discarded_one_is_reported():
+    cluster = Cluster()
+    first, start = next(iter(cluster.backups)), cluster.state
+    cluster.commit()
+    inherited = cluster.commit()
+    cluster.back_up((*start, inherited))
+    cluster.rebuild((*start, inherited))
+    new = cluster.commit().gtid.as_set()
+    found = cluster.plan(backup=first)
+    assert cut_off(found, new, reached=False) == cut_off(found, new, reached=True) == inherited.gtid.as_set()
+    assert cut_off(found, EMPTY, reached=True) == cut_off(cluster.plan(), new, reached=False) == EMPTY
 
 
 def test_backup_belongs_to_a_timeline_by_its_transactions_not_only_its_time():
@@ -199,6 +215,8 @@ def test_catalogue_lists_timelines_for_the_cli_and_the_page():
         ("2 (current)", "1 as of 2026-01-21 12:53:52 UTC", "from 2026-01-21 12:54:54 UTC", "yes", "-"),
         ("1", "-", "until 2026-01-21 12:54:54 UTC", "from 2026-01-21 12:53:42 UTC", "1 transaction"),
     ]
+    cli = terminal.backups({"c": {"backups": {"catalogue": data}}}, cluster.now, terminal.Styler(False), in_full=True)
+    assert re.search(r"TIMELINE +ORIGIN.*\n  2 \(current\).*SOURCE +TIMELINES.* db2 +1  .* db2 +1, 2  ", cli, re.S)
     html = page.list_of_fulls({"backups": {"catalogue": data}}, cluster.now)
     assert all(text in html for text in ("<h2>Timelines</h2>", "<td>1 transaction</td>", "timelines: 1, 2<"))
     assert backup_timelines.rows(catalogue(Cluster().contents, 1, START).as_json()) == []

@@ -11,7 +11,7 @@ from typing import Any, Iterable, Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
 from ...units import format_duration, format_milliseconds
-from . import backup_status, formatting, member_status, severity
+from . import backup_status, backup_timelines, formatting, member_status, severity
 
 _SIGNS = {severity.PERSON: "x", severity.ACTING: ">", severity.NOTICE: "!", severity.QUIET: "=", severity.WELL: "."}
 _COLOURS = {
@@ -343,13 +343,21 @@ def _timeline(data: member_status.Fields, pen: Styler) -> Iterator[str]:
 def _gaps_and_fulls(data: member_status.Fields, now: float, pen: Styler) -> Iterator[str]:
     gaps = [f"{utc(start)} to {utc(end)}: {why}" for start, end, why in backup_status.gaps(data)]
     yield from _labelled("gap", gaps, pen)
-    rows = [("FULL BACKUP", "SOURCE", "PITR FROM", "TO", "LAST VERIFIED")]
+    is_forked = backup_timelines.is_forked(data)
+    yield from _table([tuple(map(str.upper, backup_timelines.HEADINGS)), *backup_timelines.rows(data)], pen)
+    rows = [("FULL BACKUP", "SOURCE", *["TIMELINES"] * is_forked, "PITR FROM", "TO", "LAST VERIFIED")]
     for full in reversed(backup_status.fulls(data)):
         proven = real(full.get("proven_at"))
         failed = f"failed: {clean(full.get('verdict'))}" if full.get("verdict") else "never"
         tried = f"{format_duration(formatting.age(proven, now), coarse=True)} ago" if proven is not None else failed
         start, end = (clean(utc(full.get(key))) for key in ("start", "end"))
-        rows.append((clean(full.get("name")), clean(full.get("source")), start, end, tried))
+        serves = [backup_timelines.of_backup(full)] * is_forked
+        rows.append((clean(full.get("name")), clean(full.get("source")), *serves, start, end, tried))
+    yield from _table(rows, pen)
+
+
+def _table(rows: Sequence[Sequence[str]], pen: Styler) -> Iterator[str]:
+    """Format the headings and the rows below them; nothing without rows."""
     if len(rows) > 1:
         head, *others = _columns(rows)
         yield from ("", pen.faint(f"  {head}"), *(f"  {line}" for line in others))
