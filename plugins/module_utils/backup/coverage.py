@@ -275,7 +275,7 @@ class ArchivedBinlog:
         )
         if number and self._histories[number].began > manifest.started_at:
             return number - 1, False
-        return number, number + 1 == len(self._histories) or manifest.finished_at <= self._histories[number].commit
+        return number, number + 1 >= len(self._histories) or manifest.finished_at <= self._histories[number].commit
 
     def unneeded(self, fulls: Sequence[FullBackup], timelines: Iterable[int] = ()) -> tuple[Closed, ...]:
         """Return the existing files that these backups do not need on any of these timelines, by default on any.

@@ -195,8 +195,5 @@ class OffsiteState:
 def standing(there: Contents, behind: int) -> OffsiteState:
     """Compute the state of the off-site copy. ``there``: what the remote has, with its whole index."""
     contents = dataclasses.replace(there, entries=without_removed(there.entries))
-    if not contents.epochs:
-        # The full backups were faster than the index.
-        return OffsiteState(max((full.manifest.finished_at for full in contents.fulls), default=0.0), behind)
     ends = [reach.span.end for reach in restorable_ranges(contents, ArchivedBinlog(contents)).values()]
     return OffsiteState(max(ends, default=0.0), behind)

@@ -17,7 +17,7 @@ from ... import durable_file
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 from ...units import format_size
-from .. import file_codec, index
+from .. import file_codec, index, left_offsite
 from ..index import Closed, Epoch, Removed
 from ..repository import Repository
 from .archive import INDEX, STATUS
@@ -68,6 +68,8 @@ def verify(
     entries = list(index.entries(lines))
     removed = {(each.epoch, each.file) for each in entries if isinstance(each, Removed)}
     closed = [each for each in entries if isinstance(each, Closed) and (each.epoch, each.file) not in removed]
+    left = left_offsite.read(repository).files
+    closed = [each for each in closed if (each.epoch, each.file) not in left]
     found = Verified()
     problems = list(_missing_between([each for each in entries if isinstance(each, Closed)], removed))
     for number, entry in enumerate(closed, 1):
