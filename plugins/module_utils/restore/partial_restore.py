@@ -26,6 +26,12 @@ _FOREIGN_KEY = b"FOREIGN KEY"
 _PIECE = 1 << 20
 
 
+def stored_names(full: Manifest, tables: Sequence[TableName]) -> tuple[TableName, ...]:
+    """Return the names as the backup's source stores them: in lower case with ``lower_case_table_names``."""
+    folds = str(full.settings.get("lower_case_table_names", "0")) == "1"
+    return tuple(TableName(each.schema.lower(), each.table.lower()) if folds else each for each in tables)
+
+
 def files_for_tables(full: Manifest, tables: Sequence[TableName]) -> tuple[File, ...]:
     """Return the dump files that these tables need; empty if the backup has no per-table files or lacks a table."""
     if full.method != MYDUMPER or not tables:

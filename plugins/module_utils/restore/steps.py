@@ -93,6 +93,7 @@ class RestoreJob:
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
         self.plan = verdict
+        self._request = dataclasses.replace(request, tables=partial_restore.stored_names(verdict.full, request.tables))
         directory = os.path.join(self._repository.directory, FULL, verdict.full.name)
         self._backup = BackupFiles(directory, request.key, request.workers, on_progress)
 
