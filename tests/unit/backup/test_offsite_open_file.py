@@ -157,7 +157,8 @@ def test_small_increments_are_merged(site: Site, monkeypatch: pytest.MonkeyPatch
     for _minute in range(16):
         site.step(100)
     site.assert_complete()
-    assert len(increments.newest_chain(site.increments)) <= 5 and site.uploaded <= 2.3 * len(site.data)
+    assert [each.after.size for each in increments.newest_chain(site.increments)] == [600, 1200, 1300, 1400, 1500, 1600]
+    assert site.uploaded <= 2 * len(site.data)
 
 
 def test_increments_are_renewed_before_they_expire(site: Site) -> None:
