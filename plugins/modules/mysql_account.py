@@ -146,7 +146,8 @@ notes:
   - "V(backup): BACKUP_ADMIN lets a backup host clone this server, and blocks DDL during a dump
     (C(LOCK INSTANCE FOR BACKUP)). SELECT, SHOW VIEW, TRIGGER and EVENT read everything that belongs in a backup.
     FLUSH_TABLES blocks commits briefly, so that the backup's GTID set is exact. PROCESS confirms that the dump program
-    has its snapshot. REPLICATION CLIENT reads replication lag. SERVICE_CONNECTION_ADMIN allows the admin port. The
+    has its snapshot. REPLICATION CLIENT reads replication lag. SERVICE_CONNECTION_ADMIN allows the admin port.
+    CREATE TEMPORARY TABLES is the only way to read an emoji in an ENUM or SET. The
     account cannot change rows, but EVENT and TRIGGER also allow dropping those objects. It can read every row and every
     password hash: protect its password like that data. XA_RECOVER_ADMIN lists the XA transactions that are prepared at
     a dump's snapshot. MySQL lets any account commit or roll back a transaction whose XID it knows."

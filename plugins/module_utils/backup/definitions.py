@@ -54,6 +54,8 @@ _REVERSIBLE = (*text.UTF8, "latin1", "binary")
 _LABELS = "lossless_labels"
 _ER_VIEW_INVALID = 1356
 _DENIED = (1044, 1142)
+_GONE = (1049, 1146, 1305, 1347, 1360, 1539)
+"""Errors for an unknown schema, table, routine, view, trigger and event."""
 _SHOWN = 120
 """Maximum length of a line of a definition in a message."""
 
@@ -209,18 +211,27 @@ def create(session: Session, definition: Definition, *, within: float) -> None:
 
 
 # --- reading ---------------------------------------------------------------------------------------------------------
-def read(session: Session, schemas: Optional[Sequence[str]] = None, *, within: float) -> list[Definition]:
+def read(
+    session: Session, schemas: Optional[Sequence[str]] = None, *, within: float, live: bool = False
+) -> list[Definition]:
     """Return the definitions of these schemas and all their objects, in an order in which they can be created.
 
     Tables need ``foreign_key_checks = 0``. The session must not be in a read-only transaction. If it has no
     default schema, it may have one afterwards.
 
     :param schemas: None for all but the system schemas.
-    :raises HaError: a session's error, also if an object is dropped meanwhile.
+    :param live: DDL may run meanwhile; leave out an object that was dropped after it was listed.
+    :raises HaError: a session's error.
     """
-    listed = list_objects(session, schemas, within=within)
+    listed, found = list_objects(session, schemas, within=within), []
     with _showing(session, within):
-        return [_read(session, row, within) for row in listed]
+        for row in listed:
+            try:
+                found.append(_read(session, row, within))
+            except StatementFailed as error:
+                if not live or error.errno not in _GONE:
+                    raise
+    return found
 
 
 def read_listed(session: Session, listed: Mapping[str, Any], *, within: float) -> Definition:

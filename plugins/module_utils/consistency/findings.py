@@ -20,6 +20,9 @@ SKIPPED, SCHEMA_DIFFERS, ERROR = "skipped", "schema_differs", "error"
 BY_SEVERITY = (PASS, SKIPPED, LAGGING, UNSTABLE, ERROR, SCHEMA_DIFFERS, DIFFERENT)
 """Verdicts from least to most severe."""
 
+DEFINITION_DIFFERS = "definition_differs"
+"""The code of a restore verification's ``schema_differs``, for an object of any kind."""
+
 MISSING, EXTRA, VALUE, COUNT = "missing", "extra", "value", "count"
 """Kinds of difference on the replica: a missing row, an extra row, a different value, or (in a table without a key) a
 different number of identical rows."""

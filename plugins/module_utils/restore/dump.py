@@ -1,29 +1,35 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Load a logical backup into an empty server and verify each table against the backup manifest."""
+"""Load a logical backup into an empty server and compare its tables and definitions with what the backup recorded."""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import os
 import shutil
 import subprocess
-from typing import Iterable, NamedTuple, Sequence
+from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
 
-from ..backup.full import table_checksums
+from ..backup import definitions
+from ..backup.definitions import SCHEMA, TABLE, TRIGGER, Definition
+from ..backup.full import dump_definitions, table_checksums
 from ..backup.full.dump_accounts_and_programs import ACCOUNTS, PROGRAMS, TABLESPACES
+from ..backup.full.dump_definitions import DEFINITIONS
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYSQLDUMP, File, Manifest, Table
 from ..backup.programs import find
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
 from ..server.executed import executed
-from . import clients
+from ..server.session import Session, StatementFailed
+from . import clients, early_dump
 from .backup_files import BackupFiles, plain_name
 
-_VIEW = "-schema-view.sql"
+_VIEW, _SCHEMA = "-schema-view.sql", "-schema-create.sql"
 _METADATA = f"{DUMP}/metadata"
 _TABLE_SCAN_TIMEOUT = 86_400.0
 """Timeout in seconds for a statement that reads a whole table."""
+_LONGEST_WAIT = 31_536_000
 _MAX_LISTED = 5
 ZONES = "/usr/share/zoneinfo"
 
@@ -34,10 +40,12 @@ class LoadResult(NamedTuple):
     :param accounts_failed: number of failed account statements. A missing authentication plugin on this host must not
         block access to the data.
     :param inexact: tables with the right row count in which some values differ from the source.
+    :param definitions: a sentence for each definition that differs from the source, or may.
     """
 
     accounts_failed: int = 0
     inexact: tuple[str, ...] = ()
+    definitions: tuple[str, ...] = ()
 
 
 def load(
@@ -47,29 +55,19 @@ def load(
 
     :param only: the files of selected tables; empty to load everything.
     :param server: started without grant tables, because views need their definers and grants need their tables.
-    :param place: a directory that does not exist yet, for the files that myloader reads.
+    :param work_dir: a directory that does not exist yet, for the files that myloader reads.
     :raises HaError: ``restore_program_failed``, ``copy_incomplete``.
     """
     named = {plain_name(file.path): file for file in only or full.files}
     mysql = clients.mysql_command(server.socket)
 
-    def execute(name: str) -> None:
-        if name in named:
-            clients.feed(mysql, backup.pieces(named[name]))
-
+    expected = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
+    selected = {(each.schema, each.table) for each in expected} if only else None
     _load_time_zones(mysql)
-    execute(TABLESPACES)
-    if full.method == MYSQLDUMP:
-        backup.on_progress("loading the dump")
-        execute(f"{DUMP}.sql")
-    else:
-        tables = [file for name, file in named.items() if name.startswith(f"{DUMP}/") and not name.endswith(_VIEW)]
-        _myloader(backup, tables, server, work_dir)
-        execute(PROGRAMS)
-        # Views come last because they may call stored functions.
-        views = [file for name, file in named.items() if name.endswith(_VIEW)]
-        if views:
-            _myloader(backup, [named[_METADATA], *views], server, work_dir)
+    with contextlib.closing(server.session(start_within=within)) as session:
+        # The session is idle while the rows load.
+        session.execute("SET SESSION wait_timeout = %s", (_LONGEST_WAIT,), within=within)
+        notes = _Loader(full, backup, named, selected, server, session, work_dir, within).load()
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(backup.threads))
         sessions = [stack.enter_context(each) for each in opened]
@@ -83,10 +81,112 @@ def load(
             table_within=_TABLE_SCAN_TIMEOUT,
             on_progress=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
         )
-    expected = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
     different = find_inexact_tables(expected, found)
     errors = clients.feed([*mysql, "--force"], backup.pieces(named[ACCOUNTS]), may_fail=True)
-    return LoadResult(sum(line.startswith("ERROR ") for line in errors), different)
+    return LoadResult(sum(line.startswith("ERROR ") for line in errors), different, tuple(notes))
+
+
+@dataclasses.dataclass(frozen=True)
+class _Loader:
+    """Loads the definitions and rows of one dump.
+
+    ``named``: the files to load, by plain name. ``selected``: the tables to load with their triggers; None for all
+    objects.
+    """
+
+    full: Manifest
+    backup: BackupFiles
+    named: Mapping[str, File]
+    selected: Optional[Collection[tuple[str, str]]]
+    server: ScratchMysqld
+    session: Session
+    work_dir: str
+    within: float
+
+    def load(self) -> list[str]:
+        """Return a sentence for each definition that differs from the source, or may."""
+        self._execute(TABLESPACES)
+        recorded = self._read(DEFINITIONS)
+        if recorded is None:
+            return self._load_early_dump()
+        expected = self._select(dump_definitions.parse(recorded))
+        if self.full.method == MYSQLDUMP:
+            self._execute(f"{DUMP}.sql")
+        else:
+            self._myloader([name for name in self.named if name.startswith(f"{DUMP}/")])
+            if self.selected is None:
+                self._execute(PROGRAMS)
+            else:
+                self._feed(dump_definitions.programs_script(expected))
+        for view in (each for each in expected if each.broken):
+            # It can be created if only its definer's privileges were missing. If not, the comparison names it.
+            with contextlib.suppress(StatementFailed):
+                definitions.create(self.session, view, within=self.within)
+        return [*find_different_definitions(expected, self._loaded()), *dump_definitions.warnings(expected)]
+
+    def _load_early_dump(self) -> list[str]:
+        by_fallback: set[str] = set()
+        if self.full.method == MYSQLDUMP:
+            self._execute(f"{DUMP}.sql")
+        else:
+            files = [name for name in self.named if name.startswith(f"{DUMP}/")]
+            if self.selected is None:
+                # myloader creates only the schemas that have tables.
+                schemas = [self.named[name] for name in files if name.endswith(_SCHEMA)]
+                self._feed(piece for file in schemas for piece in self.backup.pieces(file))
+            self._myloader(
+                [name for name in files if not name.endswith(_VIEW)],
+                lambda directory: by_fallback.update(early_dump.correct_table_files(directory)),
+            )
+            script, taken_at = self._read(PROGRAMS) or b"", self.full.started_at
+            programs = early_dump.programs(script, taken_at, self.session, within=self.within)
+            self._feed(dump_definitions.programs_script(self._select(programs)))
+            # Views come last because they may call stored functions.
+            views = [name for name in files if name.endswith(_VIEW)]
+            if views:
+                self._myloader([_METADATA, *views])
+        return early_dump.warnings(self._loaded(), by_fallback, by_mysqldump=self.full.method == MYSQLDUMP)
+
+    def _select(self, found: Iterable[Definition]) -> list[Definition]:
+        if self.selected is None:
+            return list(found)
+        schemas = {schema for schema, _table in self.selected}
+        return [
+            each
+            for each in found
+            if (each.kind == SCHEMA and each.schema in schemas)
+            or (each.kind in (TABLE, TRIGGER) and (each.schema, each.table or each.name) in self.selected)
+        ]
+
+    def _loaded(self) -> list[Definition]:
+        self.backup.on_progress("verifying the loaded definitions")
+        return self._select(definitions.read(self.session, within=self.within))
+
+    def _read(self, name: str) -> Optional[bytes]:
+        """Return the content of a file of the backup, also if it is not among ``named``; None if there is none."""
+        files = [file for file in self.full.files if plain_name(file.path) == name]
+        self.backup.check(files)
+        return b"".join(self.backup.pieces(files[0])) if files else None
+
+    def _execute(self, name: str) -> None:
+        if name in self.named:
+            self._feed(self.backup.pieces(self.named[name]))
+
+    def _feed(self, pieces: Iterable[bytes]) -> None:
+        self.backup.on_progress("loading the dump")
+        clients.feed(clients.mysql_command(self.server.socket), pieces)
+
+    def _myloader(self, names: Sequence[str], correct: Callable[[str], None] = lambda _directory: None) -> None:
+        directory = os.path.join(self.work_dir, DUMP)
+        self.backup.unpack([self.named[name] for name in names], self.work_dir)
+        correct(directory)
+        self.backup.on_progress("loading the dump")
+        options = os.path.join(self.work_dir, "myloader.cnf")
+        with open(options, "w", encoding="utf-8") as file:
+            file.write("[client]\nhost=localhost\n[myloader]\nhost=localhost\n")
+        login = [f"--defaults-file={options}", "--host=localhost", f"--socket={self.server.socket}", "--user=root"]
+        clients.feed([find("myloader"), *login, f"--threads={self.backup.threads}", f"--directory={directory}"])
+        shutil.rmtree(self.work_dir)
 
 
 def _load_time_zones(mysql: Sequence[str]) -> None:
@@ -101,17 +201,16 @@ def _load_time_zones(mysql: Sequence[str]) -> None:
             clients.feed([*mysql, "--database=mysql"], reader.process.stdout or (), may_fail=True)
 
 
-def _myloader(backup: BackupFiles, files: Sequence[File], server: ScratchMysqld, work_dir: str) -> None:
-    backup.unpack(files, work_dir)
-    backup.on_progress("loading the dump")
-    options = os.path.join(work_dir, "myloader.cnf")
-    with open(options, "w", encoding="utf-8") as file:
-        file.write("[client]\nhost=localhost\n[myloader]\nhost=localhost\n")
-    login = [f"--defaults-file={options}", "--host=localhost", f"--socket={server.socket}", "--user=root"]
-    clients.feed(
-        [find("myloader"), *login, f"--threads={backup.threads}", f"--directory={os.path.join(work_dir, DUMP)}"]
-    )
-    shutil.rmtree(work_dir)
+def find_different_definitions(expected: Sequence[Definition], found: Sequence[Definition]) -> list[str]:
+    """Return a sentence for each object that the loaded dump has in another form than its source."""
+    statuses = {each.key: each.status for each in found}
+    different = {
+        each.key: f"{each.title} has the status {statuses[each.key]} instead of {each.status}"
+        for each in expected
+        if statuses.get(each.key, each.status) != each.status
+    }
+    different.update(definitions.differences(expected, found))
+    return [f"after loading the dump, {each}; a backup taken by clone is exact" for each in different.values()]
 
 
 def find_inexact_tables(expected: Sequence[Table], found: Iterable[Table]) -> tuple[str, ...]:

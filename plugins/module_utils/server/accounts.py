@@ -81,7 +81,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     BACKUP: (
         (
             "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, REPLICATION CLIENT, FLUSH_TABLES, BACKUP_ADMIN"
-            ", SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN",
+            ", SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN, CREATE TEMPORARY TABLES",
             "*.*",
         ),
     ),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Dump, in mydumper's file format, the tables that mydumper 0.10 would silently corrupt.
+"""Dump, in mydumper's file format, the rows of the tables that mydumper 0.10 would silently corrupt.
 
 It omits invisible columns and columns with an expression default (including CURRENT_TIMESTAMP), and keeps only six
 digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too.
@@ -14,6 +14,7 @@ from ...errors import HaError
 from ...rows import literals
 from ...server.session import Session, identifier
 from . import table_checksums
+from .dump_definitions import HEAD
 
 FLOAT_COLUMNS = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
 COLUMNS_LOST_BY_MYDUMPER = f"({FLOAT_COLUMNS}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
@@ -22,10 +23,6 @@ ROWS = 1_000_000
 """Approximate number of rows per file."""
 _STATEMENT_SIZE = 1 << 20
 """Approximate size of a statement in bytes."""
-_HEAD = (
-    b"SET NAMES utf8mb4;\n"
-    b"SET foreign_key_checks = 0, time_zone = '+00:00', sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';\n"
-)
 _CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`, s.COLUMN_NAME AS name
     FROM information_schema.STATISTICS s JOIN information_schema.COLUMNS c USING (TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME)
     WHERE s.SEQ_IN_INDEX = 1 AND c.DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')
@@ -55,7 +52,7 @@ def write(
     within: float,
     table_within: float,
 ) -> None:
-    """Write the definition and rows of one table as this session sees them.
+    """Write the rows of one table as this session sees them.
 
     :param throttle: called after each statement; blocks until more may be written.
     :raises HaError: ``copy_incomplete``, ``repository_unusable``, or a session's error.
@@ -64,8 +61,6 @@ def write(
     if "/" in named:
         raise _incomplete(named, "its name contains a slash and cannot be a file name")
     prefix = os.path.join(dump, f"{schema}.{table}")
-    definition = session.one(f"SHOW CREATE TABLE {named}", within=within)["Create Table"]
-    _append(f"{prefix}-schema.sql", f"{definition};\n".encode())
     columns = literals.written(table_checksums.layout(session, schema, table, within=within))
     insert = (
         f"INSERT INTO {identifier(table)} ({', '.join(identifier(each.name) for each in columns)}) VALUES\n".encode()
@@ -103,7 +98,7 @@ def write(
 def _append(path: str, statement: bytes) -> None:
     try:
         with open(path, "ab") as file:
-            file.writelines((b"" if file.tell() else _HEAD, statement))
+            file.writelines((b"" if file.tell() else HEAD, statement))
     except OSError as error:
         # The session would mistake a bare OSError for a connection failure.
         raise HaError(

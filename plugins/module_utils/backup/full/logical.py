@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Logical backups with mysqldump and mydumper, with an exactly known GTID set and verified row counts.
 
-The dump tool is trusted only to write rows. ``snapshot`` establishes the consistent snapshot. The row count of each
-table is read from the server in the same snapshot and compared with the dump.
+The dump tool is trusted only to write rows; ``dump_definitions`` writes everything else. ``snapshot`` establishes the
+consistent snapshot. The row count of each table is read in the same snapshot and compared with the dump.
 """
 
 from __future__ import annotations
@@ -20,9 +20,11 @@ from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
 from ...units import format_size
+from .. import definitions
+from ..definitions import SYSTEM, Definition
 from ..file_codec import Writer, name_suffixes
 from ..manifest import File, Table
-from . import dump_accounts_and_programs, fallback_dump, finalize, table_checksums
+from . import dump_accounts_and_programs, dump_definitions, fallback_dump, finalize, table_checksums
 from .backup_job import BackupJob, BackupResult
 from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
 from .snapshot import BackupLock, Snapshot, backup_lock, open_together, release_lock
@@ -64,15 +66,15 @@ class _DumpSteps(NamedTuple):
     """
 
     prepare: Callable[[Session], None]
-    follow: Callable[[GtidSet, BackupLock], None]
+    follow: Callable[[GtidSet, Sequence[Definition], BackupLock], None]
     on_table: Optional[Callable[[Session, str, str], None]] = None
 
 
-def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snapshot, tuple[Table, ...]]:
-    """Open the snapshot and run the tool. Return the snapshot and the tables that the dump must contain."""
+def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snapshot, tuple[Table, ...], list[str]]:
+    """Open the snapshot and run the tool. Return the snapshot, the tables that the dump must contain, and warnings."""
     within = job.timeouts.statement
     try:
-        with _sessions(job) as sessions, backup_lock(sessions[0], within=within) as definitions:
+        with _sessions(job) as sessions, backup_lock(sessions[0], within=within) as lock:
             _backup_lock_session, locker, readers = sessions
             steps.prepare(locker)
             job.report_progress("blocking commits briefly to open a consistent snapshot")
@@ -88,6 +90,10 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
                 dump_accounts_and_programs.TABLESPACES,
                 dump_accounts_and_programs.dump_tablespaces(locker, within=within),
             )
+            # Read after the snapshot has opened, so that no AUTO_INCREMENT counter is older than the rows.
+            job.report_progress("reading the definitions")
+            defined = definitions.read(locker, within=within)
+            _write(job, dump_definitions.DEFINITIONS, dump_definitions.text(defined))
             with concurrent.futures.ThreadPoolExecutor(1) as executor:
                 counting = executor.submit(
                     table_checksums.tables,
@@ -98,22 +104,22 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
                     on_table=steps.on_table,
                 )
                 try:
-                    steps.follow(snapshot.gtids, definitions)
+                    steps.follow(snapshot.gtids, defined, lock)
                     job.report_progress("comparing the dump's row counts with the source")
                     while not counting.done():
-                        definitions.still_held()
+                        lock.still_held()
                         concurrent.futures.wait([counting], timeout=_POLL_INTERVAL)
                 except (HaError, OSError):
                     for reader in readers:
                         reader.close()
                     raise
             tables = counting.result()
-            definitions.still_held()
+            lock.still_held()
             for reader in readers:
                 release_lock(reader, "ROLLBACK", within)
     finally:
         program.close()
-    return snapshot, tables
+    return snapshot, tables, dump_definitions.warnings(defined)
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:
@@ -147,9 +153,9 @@ _MYSQLDUMP = (
     "--no-tablespaces",
     "--hex-blob",
     "--max-allowed-packet=1G",
-    "--routines",
-    "--events",
-    "--triggers",
+    "--no-create-db",
+    "--no-create-info",
+    "--skip-triggers",
     "--default-character-set=utf8mb4",
 )
 # For a manual restore with a client: mark the transactions as executed, and keep the restore out of the binlog.
@@ -189,15 +195,17 @@ def mysqldump(job: BackupJob) -> BackupResult:
                 f" ({', '.join(rounded[:_SHOWN])}); the method clone keeps all digits"
             )
 
-    def follow(gtids: GtidSet, definitions: BackupLock) -> None:
+    def follow(gtids: GtidSet, defined: Sequence[Definition], lock: BackupLock) -> None:
         handle = durable_file.open_file(os.path.join(job.directory, name), os.O_WRONLY | os.O_CREAT, mode=0o640)
         try:
             writer = Writer(handle, job.codec)
             writer.write(_BEFORE.format(gtids=gtids).encode())
-            for chunk in _read_output(job, program, definitions):
+            writer.write(b"".join(dump_definitions.tables_script(defined)))
+            for chunk in _read_output(job, program, lock):
                 rows.feed(chunk)
                 writer.write(chunk)
             program.wait_for_success()
+            writer.write(b"".join(dump_definitions.programs_script(defined, replace=True)))
             writer.write(_AFTER.encode())
             writer.close()
             os.fsync(handle)
@@ -212,12 +220,12 @@ def mysqldump(job: BackupJob) -> BackupResult:
         files.append(File(name, writer.stored_size, writer.stored_sha256))
         sizes.append(writer.size)
 
-    snapshot, tables = _take(job, program, _DumpSteps(prepare, follow))
+    snapshot, tables, inexact = _take(job, program, _DumpSteps(prepare, follow))
     _compare(tables, rows.rows)
-    return BackupResult(snapshot.gtids, tables, tuple(files), sum(sizes), tuple(warnings), snapshot.prepared_xa)
+    return BackupResult(snapshot.gtids, tables, tuple(files), sum(sizes), (*warnings, *inexact), snapshot.prepared_xa)
 
 
-def _read_output(job: BackupJob, program: ToolProcess, definitions: BackupLock) -> Iterator[bytes]:
+def _read_output(job: BackupJob, program: ToolProcess, lock: BackupLock) -> Iterator[bytes]:
     """Yield the tool's output, throttled to the bandwidth limit."""
     out = program.process.stdout
     if out is None:
@@ -230,7 +238,7 @@ def _read_output(job: BackupJob, program: ToolProcess, definitions: BackupLock) 
         now = time.monotonic()
         if now - checked_at >= _POLL_INTERVAL:
             checked_at = now
-            definitions.still_held()
+            lock.still_held()
             job.report_progress(f"mysqldump has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
         if job.throttle.data:
             pause(started + taken / (job.throttle.data << 20) - now)
@@ -242,7 +250,7 @@ def pause(seconds: float) -> None:
 
 
 # --- mydumper --------------------------------------------------------------------------------------------------------
-_SYSTEM = f"^(?!({'|'.join(table_checksums.SYSTEM)})\\.)"
+_SYSTEM = f"^(?!({'|'.join(SYSTEM)})\\.)"
 _DUMPING = r"Thread \d+:? dumping"
 """Logged for the first object that mydumper writes. It writes nothing until all its threads have their snapshot."""
 
@@ -264,6 +272,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         f"--threads={threads}",
         f"--rows={fallback_dump.ROWS}",
         f"--regex={_SYSTEM}",
+        "--no-schemas",
         # Our own sessions hold the locks.
         "--no-locks",
         "--verbose=3",
@@ -272,16 +281,9 @@ def mydumper(job: BackupJob) -> BackupResult:
     program = ToolProcess(job, arguments, threads, begun=_DUMPING)
     within, started = job.timeouts.statement, time.monotonic()
     fallback_tables: set[tuple[str, str]] = set()
-    views: list[str] = []
 
     def prepare(session: Session) -> None:
         os.mkdir(dump, 0o700)
-        _write(
-            job,
-            dump_accounts_and_programs.PROGRAMS,
-            dump_accounts_and_programs.dump_stored_programs(session, within=within),
-        )
-        views.extend(table_checksums.views(session, within=within))
         fallback_tables.update(
             table_checksums.tables_with_columns(session, fallback_dump.COLUMNS_LOST_BY_MYDUMPER, within=within)
         )
@@ -304,7 +306,10 @@ def mydumper(job: BackupJob) -> BackupResult:
                 session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.copy
             )
 
-    def follow(_gtids: GtidSet, definitions: BackupLock) -> None:
+    def follow(_gtids: GtidSet, defined: Sequence[Definition], lock: BackupLock) -> None:
+        for name, text in dump_definitions.myloader_files(defined):
+            _write(job, os.path.join(DUMP, name), text)
+        _write(job, dump_accounts_and_programs.PROGRAMS, b"".join(dump_definitions.programs_script(defined)))
         checked_at = active_at = time.monotonic()
         while True:
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -315,9 +320,9 @@ def mydumper(job: BackupJob) -> BackupResult:
             if now - checked_at < _POLL_INTERVAL:
                 continue
             checked_at, taken = now, bytes_written()
-            definitions.still_held()
+            lock.still_held()
             job.report_progress(f"mydumper has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
-            if definitions.is_tool_active(program, job.login.user):
+            if lock.is_tool_active(program, job.login.user):
                 active_at = now
             elif now - active_at > _HANG_TIMEOUT:
                 raise HaError(
@@ -328,10 +333,7 @@ def mydumper(job: BackupJob) -> BackupResult:
                 )
         program.wait_for_success()
 
-    snapshot, tables = _take(job, program, _DumpSteps(prepare, follow, on_table))
-    warnings = _skipped_view_warnings(
-        [view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))]
-    )
+    snapshot, tables, inexact = _take(job, program, _DumpSteps(prepare, follow, on_table))
     rows = MydumperRowCounter()
     files, data = finalize.finalize_files(
         job.directory,
@@ -343,14 +345,4 @@ def mydumper(job: BackupJob) -> BackupResult:
         read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )
     _compare(tables, rows.rows)
-    return BackupResult(snapshot.gtids, tables, files, data, warnings, snapshot.prepared_xa)
-
-
-def _skipped_view_warnings(views: Sequence[str]) -> tuple[str, ...]:
-    """Return a warning for views that the server cannot open: mydumper skips them and still reports success."""
-    if not views:
-        return ()
-    return (
-        f"mydumper skipped {len(views)} views ({', '.join(views[:_SHOWN])}): they refer to objects that do not exist."
-        " Fix or drop them; the method clone keeps them",
-    )
+    return BackupResult(snapshot.gtids, tables, files, data, tuple(inexact), snapshot.prepared_xa)

@@ -16,19 +16,15 @@ from ...rows import canonical
 from ...rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
 from ...rows.lookup import quoted
 from ...server.session import Session
+from ..definitions import SYSTEM
 from ..manifest import Table
 
-SYSTEM = ("mysql", "information_schema", "performance_schema", "sys")
 DIGITS = 64
 _SCHEMAS = "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA ORDER BY name"
 _TABLES = (
     "SELECT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.TABLES"
     f" WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
     " ORDER BY DATA_LENGTH DESC, 1, 2"
-)
-_VIEWS = (
-    "SELECT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.TABLES"
-    f" WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))}) ORDER BY 1, 2"
 )
 
 
@@ -41,11 +37,6 @@ def schemas(session: Session, *, within: float) -> tuple[str, ...]:
 def table_names(session: Session, *, within: float) -> list[tuple[str, str]]:
     """Return the schema and name of every base table, largest first."""
     return [(str(row["schema"]), str(row["table"])) for row in session.query(_TABLES, SYSTEM, within=within)]
-
-
-def views(session: Session, *, within: float) -> list[str]:
-    """Return every view as schema.name."""
-    return [f"{row['schema']}.{row['table']}" for row in session.query(_VIEWS, SYSTEM, within=within)]
 
 
 def tables_with_columns(session: Session, columns: str, *, within: float) -> frozenset[tuple[str, str]]:
