@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Verify a backup: restore it, catch up with the live primary, compare every row and remove the copy.
+"""Verify a backup: restore it, catch up with the live primary, compare rows and definitions, remove the copy.
 
 The result is stored next to the backup (``manifest.Proof``) and as a report. Nothing is written to any cluster member;
 the primary is only read, as in any consistency check.
@@ -16,6 +16,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 from .. import durable_file
 from ..backup import manifest, programs, repository_reader
 from ..backup.contents import PASS, FullBackup
+from ..backup.definitions import read as read_definitions
 from ..backup.repository import Repository
 from ..consistency import findings
 from ..consistency import run as comparison
@@ -32,6 +33,7 @@ from ..server.session import Login, Session
 from ..server.state import Member
 from ..topology.diagnose import primary_of_record
 from ..topology.observe import Members
+from . import definitions
 from .rotation import next_backup
 
 COPY = "restored copy"
@@ -181,7 +183,10 @@ class _Run:
             compared = self._restore_and_compare()
             self._tried = formatting.passed(compared)
             if not self._tried:
-                verdict, next_step = formatting.headline(compared), formatting.advice(compared)
+                verdict, next_step = (
+                    formatting.headline(compared) + definitions.summary(compared),
+                    formatting.advice(compared),
+                )
                 self._tried = formatting.severity_rank(compared["verdict"]) >= formatting.severity_rank(
                     findings.SCHEMA_DIFFERS
                 )
@@ -250,7 +255,8 @@ class _Run:
         try:
             primary = self._primary(members)
             self._follow(copy, primary, members.session(primary.name))
-            return self._compare(copy, primary)
+            different = self._compare_definitions(copy, members.session(primary.name))
+            return definitions.add_to_report(self._compare(copy, primary), different)
         finally:
             copy.close()
             members.close()
@@ -274,6 +280,21 @@ class _Run:
             copy, primary_session, within=within, stall_timeout=request.timeouts.still, on_progress=self._on_progress
         )
         self._end_phase("catching_up")
+
+    def _compare_definitions(self, copy: Session, primary: Session) -> list[findings.TableResult]:
+        request, within = self._request, self._request.timeouts.statement
+        self._on_progress("comparing definitions")
+        return definitions.compare(
+            lambda schemas: read_definitions(primary, schemas, within=within, live=True),
+            lambda schemas: read_definitions(copy, schemas, within=within, live=True),
+            lambda: catch_up.wait_until_caught_up(
+                copy, primary, within=within, stall_timeout=request.timeouts.still, on_progress=self._on_progress
+            ),
+            name=COPY,
+            include=request.include,
+            exclude=request.exclude,
+            physical=self._full.manifest.method in manifest.PHYSICAL,
+        )
 
     def _compare(self, copy: Session, primary: Member) -> dict[str, Any]:
         request = self._request

@@ -236,7 +236,8 @@ def _describe_differences(copies: Sequence[Finding]) -> str:
         parts.append(f"{format_count(number, 'row')} in {tables}" if number else tables)
     schemas_differing = {each.name for each in copies if each.about == TABLE and each.verdict == SCHEMA_DIFFERS}
     if schemas_differing:
-        parts.append(f"{format_count(len(schemas_differing), 'table')} with a different definition")
+        noun = "object" if any(each.code == findings.DEFINITION_DIFFERS for each in copies) else "table"
+        parts.append(f"{format_count(len(schemas_differing), noun)} with a different definition")
     parts += sorted({each.code.replace("_", " ") or each.verdict for each in copies if each.about == SERVER})
     return ", ".join(parts)
 
