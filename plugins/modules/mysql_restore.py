@@ -133,6 +133,7 @@ restored:
       C(resting_on_it) lists the tables of skipped transactions that later transactions also changed, with the first
       such GTID. Check whether their data is still consistent.
     - C(inexact) lists the tables of a dump in which some value differs from the source, such as a rounded FLOAT.
+    - C(definitions) has a sentence for each definition in a dump that differs from the source, or may.
     - C(ends_early) gives the reason why a restore without a target lacks later transactions, such as a binlog gap.
     - C(tables) lists the tables of a partial copy, and is otherwise empty.
     - >-
@@ -158,6 +159,7 @@ restored:
     left_out: ""
     tables: []
     inexact: []
+    definitions: []
     ends_early: ""
     accounts_failed: 0
     prepared_xa: []

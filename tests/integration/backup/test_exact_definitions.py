@@ -88,6 +88,13 @@ def test_restored_dump_behaves_like_its_source(odd: Cluster, method: str) -> Non
         play(Call("mysql_restore", {"into": COPY, "state": "absent"}, host=odd.host))
 
 
+def test_mydumper_names_a_schema_that_it_cannot_select(odd: Cluster) -> None:
+    odd.s1.sql("CREATE DATABASE `dé`")
+    said, _errors = odd.start(odd.request_json("mydumper", source="s1")).communicate(timeout=60)
+    odd.s1.sql("DROP DATABASE `dé`")
+    assert json.loads(said)["msg"] == "mydumper cannot dump a schema whose name is not ASCII: dé"
+
+
 def verified(odd: Cluster, backup: str) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the reports of a verification and of its comparison."""
     members = [{"name": server.name, "host": server.address} for server in (odd.s1, odd.s2)]
@@ -110,13 +117,13 @@ def verified(odd: Cluster, backup: str) -> tuple[dict[str, Any], dict[str, Any]]
 
 UNLOGGED = {
     "schema no_tables": "ALTER DATABASE no_tables CHARSET latin2",
-    "table dé.latin": "ALTER TABLE latin ALTER e SET DEFAULT 'b'",
-    "table dé.others": "CREATE INDEX more ON others (a)",
-    "view dé.a_outer": "ALTER VIEW a_outer AS SELECT a, l, t FROM z_inner",
-    "function dé.twice": "ALTER FUNCTION twice SQL SECURITY INVOKER",
-    "procedure dé.more": "CREATE PROCEDURE more() DO 1",
-    "trigger dé.a_second": "DROP TRIGGER a_second",
-    "event dé.eö": "ALTER EVENT `eö` ON SCHEDULE EVERY 2 DAY STARTS '2037-01-01'",
+    "table odd.latin": "ALTER TABLE latin ALTER e SET DEFAULT 'b'",
+    "table odd.others": "CREATE INDEX more ON others (a)",
+    "view odd.a_outer": "ALTER VIEW a_outer AS SELECT a, l, t FROM z_inner",
+    "function odd.twice": "ALTER FUNCTION twice SQL SECURITY INVOKER",
+    "procedure odd.more": "CREATE PROCEDURE more() DO 1",
+    "trigger odd.a_second": "DROP TRIGGER a_second",
+    "event odd.eö": "ALTER EVENT `eö` ON SCHEDULE EVERY 2 DAY STARTS '2037-01-01'",
 }
 
 
@@ -125,11 +132,11 @@ def test_verification_fails_on_a_different_definition_of_any_kind(odd: Cluster) 
     archived(odd)
     report, _compared = verified(odd, name)
     assert report["verdict"] == "pass", report
-    odd.s1.sql("SET sql_log_bin = 0", "USE `dé`", *UNLOGGED.values())
+    odd.s1.sql("SET sql_log_bin = 0", "USE odd", *UNLOGGED.values())
     report, compared = verified(odd, name)
     assert (report["tried"], report["differences"]) == (True, len(UNLOGGED)), report
     found = [" ".join(each["why"].split()[:2]) for each in compared["tables"] if each["verdict"] != "pass"]
-    assert sorted(found) == sorted(UNLOGGED) and "event dé.eö has another text" in report["verdict"]
+    assert sorted(found) == sorted(UNLOGGED) and "event odd.eö has another text" in report["verdict"]
 
 
 def test_dropped_latin1_table_comes_back_from_mydumper_with_its_default_and_trigger(odd: Cluster) -> None:

@@ -283,6 +283,7 @@ def mydumper(job: BackupJob) -> BackupResult:
     fallback_tables: set[tuple[str, str]] = set()
 
     def prepare(session: Session) -> None:
+        _check_schema_names(table_checksums.schemas(session, within=within))
         os.mkdir(dump, 0o700)
         fallback_tables.update(
             table_checksums.tables_with_columns(session, fallback_dump.COLUMNS_LOST_BY_MYDUMPER, within=within)
@@ -346,3 +347,18 @@ def mydumper(job: BackupJob) -> BackupResult:
     )
     _compare(tables, rows.rows)
     return BackupResult(snapshot.gtids, tables, files, data, tuple(inexact), snapshot.prepared_xa)
+
+
+def _check_schema_names(schemas: Sequence[str]) -> None:
+    """mydumper 0.10 selects each schema in the character set binary, in which the server misreads a non-ASCII name.
+
+    :raises HaError: ``copy_incomplete``.
+    """
+    unreadable = [name for name in schemas if not name.isascii()]
+    if unreadable:
+        raise HaError(
+            "copy_incomplete",
+            f"mydumper cannot dump a schema whose name is not ASCII: {', '.join(unreadable[:_SHOWN])}",
+            evidence={"schemas": unreadable[:100]},
+            next_step="Use the method clone or mysqldump.",
+        )
