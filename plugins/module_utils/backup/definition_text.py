@@ -39,7 +39,11 @@ _ROUTINE_HEAD = re.compile(
     rb"(?:    COMMENT (?P<comment>%s)\n)?" % (_STRING, _STRING),
     re.DOTALL,
 )
-_PARAMETER_TOKEN = re.compile(rb"%s|%s|/\*.*?\*/|(?:--\s|#)[^\n]*|[()]" % (_NAME, _STRING), re.DOTALL)
+_PARAMETER_TOKEN = re.compile(rb"%s|%s|/\*.*?\*/|(?:--\s|#)[^\n]*|[(),]" % (_NAME, _STRING), re.DOTALL)
+_OWN_CHARSET = re.compile(
+    rb"\b(?:CHARSET|CHAR(?:ACTER)?\s+SET|COLLATE|BINARY|ASCII|UNICODE|NCHAR|NVARCHAR|NATIONAL)\b", re.IGNORECASE
+)
+_NOT_NULL = re.compile(r"\(\S+ is not null\)| and | where |[()]")
 
 
 def unescape(literal: bytes) -> bytes:
@@ -148,6 +152,12 @@ def comparable(statement: bytes) -> str:
     return normalize_definition(plain.decode("utf-8", "backslashreplace"))
 
 
+def comparable_view(view: bytes) -> str:
+    """As ``comparable``. MySQL 9.7 adds IS NOT NULL conditions to an INTERSECT whenever it prints the view."""
+    text = comparable(view)
+    return _NOT_NULL.sub("", text) if " intersect " in text else text
+
+
 # --- stored programs -------------------------------------------------------------------------------------------------
 class Program(NamedTuple):
     """CREATE for a routine, trigger or event, in four parts.
@@ -200,6 +210,17 @@ def _end_of_parameters(statement: bytes, start: int) -> int:
         if not depth:
             return token.end()
     return start
+
+
+def with_default_charset(parameters: bytes) -> list[int]:
+    """Return the positions, from 1, of the parameters that name no character set or collation."""
+    declarations, depth, end = [b""], 0, 0
+    for token in _PARAMETER_TOKEN.finditer(parameters):
+        declarations[-1] += parameters[end : token.start()] + b" "
+        depth, end = depth + {b"(": 1, b")": -1}.get(token[0], 0), token.end()
+        if token[0] == b"," and depth == 1:
+            declarations.append(b"")
+    return [position for position, each in enumerate(declarations, 1) if not _OWN_CHARSET.search(each)]
 
 
 def join_program(program: Program, sql_mode: str, encode: Callable[[bytes], bytes]) -> bytes:

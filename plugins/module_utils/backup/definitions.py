@@ -48,6 +48,11 @@ _COLLATIONS = (
     "SELECT COLUMN_NAME AS name, CHARACTER_SET_NAME AS charset, COLLATION_NAME AS collation"
     " FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND COLLATION_NAME IS NOT NULL"
 )
+_PARAMETERS = (
+    "SELECT ORDINAL_POSITION AS position, COLLATION_NAME AS collation FROM information_schema.PARAMETERS"
+    " WHERE ROUTINE_TYPE = %s AND SPECIFIC_SCHEMA = %s AND SPECIFIC_NAME = %s AND COLLATION_NAME IS NOT NULL"
+    " AND ORDINAL_POSITION ORDER BY 1"
+)
 _SHOW_GIPK = "show_gipk_in_create_table_and_information_schema"
 _REVERSIBLE = (*text.UTF8, "latin1", "binary")
 """Character sets in which no two byte sequences are the same character."""
@@ -70,7 +75,9 @@ class Definition:
     :param database_collation: the schema's default when a stored program was created, which the program keeps.
     :param table: the table of a trigger; ``position``: its place among those with the same timing and event.
     :param created: when an event was created, in Unix time; ``status``: ENABLE, DISABLE or ``REPLICA_SIDE``.
-    :param collations: those of a table's columns, by name.
+    :param collations: those of a table's columns, by name, or of a routine's parameters, by position.
+    :param parameter_collation: that of the parameters that name none, if it is not ``database_collation``. They take it
+        from the default schema of the session that creates the routine.
     :param broken: a view that the server cannot open, and that probably cannot be created.
     :param inexact: the parts of ``statement`` that may differ from the object, each with the reason.
     """
@@ -89,6 +96,7 @@ class Definition:
     created: int = 0
     status: str = ""
     collations: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    parameter_collation: str = ""
     broken: bool = False
     inexact: tuple[str, ...] = ()
 
@@ -109,7 +117,11 @@ class Definition:
         """
         names = ("character_set_client", "collation_connection", "sql_mode", "time_zone")
         values = (self.charset, self.collation, self.sql_mode, self.time_zone)
-        assignments = [f"{name} = {text.quote(value.encode()).decode()}" for name, value in zip(names, values)]
+        pairs = [
+            *zip(names, values),
+            *[("collation_database", self.parameter_collation)] * bool(self.parameter_collation),
+        ]
+        assignments = [f"{name} = {text.quote(value.encode()).decode()}" for name, value in pairs]
         return f"SET {', '.join(assignments)}, timestamp = {self.created or 'DEFAULT'}"
 
     @property
@@ -122,7 +134,8 @@ class Definition:
         names = ("charset", "collation", "database_collation", "sql_mode", "time_zone", "position")
         lines = [normalize_definition(f"{name} {getattr(self, name)}") for name in names]
         if self.kind == VIEW:
-            return [*lines, text.comparable(self.statement)]
+            return [*lines, text.comparable_view(self.statement)]
+        lines.append(normalize_definition(f"collations {' '.join(self.collations.values())}"))
         statement = self.statement.decode("utf-8", "backslashreplace")
         if self.kind == EVENT:
             statement = re.sub(r" PRESERVE (?:ENABLE|DISABLE(?: ON \w+)?)", " PRESERVE", statement, count=1)
@@ -193,7 +206,8 @@ def create(session: Session, definition: Definition, *, within: float) -> None:
 
     A stored program takes ``database_collation`` from its schema as it is now.
     """
-    names = ("character_set_client", "collation_connection", "sql_mode", "time_zone")
+    names = ["character_set_client", "collation_connection", "sql_mode", "time_zone"]
+    names += ["collation_database"] * bool(definition.parameter_collation)
     if definition.kind != SCHEMA:
         session.execute(f"USE {identifier(definition.schema)}", within=within)
     before = session.one(f"SELECT {', '.join(f'@@{name}' for name in names)}", within=within)
@@ -333,7 +347,19 @@ def _read(session: Session, listed: Mapping[str, Any], within: float) -> Definit
         position=int(listed.get("position", 0)),
         created=int(listed.get("created", 0)),
     )
+    if kind in (FUNCTION, PROCEDURE):
+        found = _with_parameters(session, found, within)
     return exact_program(session, found, within=within)
+
+
+def _with_parameters(session: Session, routine: Definition, within: float) -> Definition:
+    rows = session.query(_PARAMETERS, routine.key, within=within)
+    collations = {str(row["position"]): str(row["collation"]) for row in rows}
+    program = text.split_program(routine.statement)
+    positions = text.with_default_charset(program.parameters) if program else []
+    taken = next((collations[str(each)] for each in positions if str(each) in collations), routine.database_collation)
+    other = "" if taken == routine.database_collation else taken
+    return dataclasses.replace(routine, collations=collations, parameter_collation=other)
 
 
 def exact_program(session: Session, shown: Definition, *, within: float) -> Definition:

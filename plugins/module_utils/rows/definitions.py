@@ -21,6 +21,35 @@ _WIDTH = re.compile(
 )
 """Integer display width. It matters only with ZEROFILL and for ``tinyint(1)``, a boolean to many clients."""
 _COUNTER = re.compile(r" AUTO_INCREMENT=\d+")
+_LITERAL = re.compile(r"(?<![\w$])_([a-z0-9]+)(\\'(?:[^\\]|\\\\(?:\\.|[^\\]))*\\')", re.DOTALL)
+_CODECS = {
+    "utf8mb3": "utf-8",
+    "utf8mb4": "utf-8",
+    "latin1": "cp1252",
+    "latin5": "iso8859-9",
+    "koi8r": "koi8-r",
+    "koi8u": "koi8-u",
+    "ujis": "euc-jp",
+}
+"""Python's names of character sets, where MySQL's is unknown to it or means another."""
+
+
+def normalize_expression(text: str) -> str:
+    """Normalize a generated column's expression in information_schema, which shows each byte as one character.
+
+    A non-ASCII literal is stored in the client's character set, but SHOW CREATE TABLE converts it to that of the column
+    it is combined with. A table that was loaded from a dump therefore has the same characters in other bytes.
+    """
+
+    def decode(found: re.Match[str]) -> str:
+        if found[2].isascii():
+            return found[0]
+        try:
+            return found[2].encode("iso8859-1").decode(_CODECS.get(found[1], found[1]))
+        except (UnicodeError, LookupError):
+            return found[0]
+
+    return _LITERAL.sub(decode, normalize_definition(text))
 
 
 def normalize_definition(text: str) -> str:

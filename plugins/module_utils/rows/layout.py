@@ -12,7 +12,7 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
 from ..server.dialect import charset_name
-from .definitions import normalize_definition
+from .definitions import normalize_definition, normalize_expression
 
 WHOLE = frozenset({"tinyint", "smallint", "mediumint", "int", "bigint", "year", "bit"})
 TIMES = frozenset({"date", "time", "datetime", "timestamp"})
@@ -123,7 +123,7 @@ def layout_of(columns: Sequence[Mapping[str, Any]], unique: Sequence[Mapping[str
                 charset=charset_name(str(column["charset"] or "")),
                 collation=charset_name(str(column["collation"] or "")),
                 nullable=str(column["nullable"]).upper() == "YES",
-                generated=normalize_definition(str(column["formula"] or "")),
+                generated=normalize_expression(str(column["formula"] or "")),
                 stored="VIRTUAL" not in str(column.get("extra") or "").upper(),
                 octets=int(column.get("octets") or 0),
                 on_update="ON UPDATE" in str(column.get("extra") or "").upper(),

@@ -11,6 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.definitio
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import dump_definitions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import dump, early_dump
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.definitions import normalize_expression
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification import definitions as verification
 
 
@@ -41,6 +42,20 @@ def test_version_and_history_of_a_table_are_no_difference():
     new = table(*lines, tail=" AUTO_INCREMENT=7", collations=latin1)
     assert old.digest == new.digest
     assert definitions.difference(old, dataclasses.replace(new, collations={"a": "latin1_swedish_ci"}))
+
+
+def test_generated_column_of_a_loaded_dump_is_no_difference():
+    source, loaded = r"concat(`l`,_utf8mb4\'Ã¤\')", r"concat(`l`,_latin1\'ä\')"
+    assert normalize_expression(source) == normalize_expression(loaded)
+    assert normalize_expression(source) != normalize_expression(source.replace("utf8mb4", "latin1"))
+
+
+def test_conditions_that_mysql_adds_to_an_intersect_are_no_difference():
+    view = "select `n` AS `n` from `b`{} intersect select {}"
+    added = " where ((`b`.`n` is not null) and (`b`.`n` is not null))"
+    plain, printed, other = (view.format(*each).encode() for each in (("", 1), (added, 1), (added, 2)))
+    comparable = definition_text.comparable_view
+    assert comparable(plain) == comparable(printed) != comparable(other)
 
 
 def test_only_literals_in_other_encodings_become_hexadecimal():

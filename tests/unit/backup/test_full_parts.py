@@ -15,7 +15,9 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, file_codec, manifest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.definitions import Definition
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import (
+    dump_definitions,
     fallback_dump,
     finalize,
     logical,
@@ -109,19 +111,21 @@ def test_missing_rows_are_reported() -> None:
 
 
 def dumped(
-    program: Path, monkeypatch: pytest.MonkeyPatch, text: str, is_tool_active: Iterator[bool], data: int = 0
+    program: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    text: str,
+    is_tool_active: Iterator[bool],
+    data: int = 0,
+    defined: Any = (),
 ) -> Any:
     """Run a backup with this script in place of mydumper."""
 
-    def query(sql: str, *_values: Any, within: float) -> list[dict[str, str]]:
-        return [{"schema": "app", "table": name} for name in ("broken", "good")] if "'VIEW'" in sql else []
-
     def take(_job: Any, program: Any, way: Any) -> Any:
-        way.prepare(SimpleNamespace(query=query, execute=lambda *_sql, within: None))
+        way.prepare(SimpleNamespace(query=lambda *_sql, within: []))
         program.start()
-        definitions = SimpleNamespace(still_held=lambda: None, is_tool_active=lambda *_who: next(is_tool_active))
+        lock = SimpleNamespace(still_held=lambda: None, is_tool_active=lambda *_who: next(is_tool_active))
         try:
-            return logical.Snapshot(EMPTY, None), way.follow(None, definitions)
+            return logical.Snapshot(EMPTY, None), way.follow(None, defined, lock), dump_definitions.warnings(defined)
         finally:
             program.close()
 
@@ -144,9 +148,10 @@ def dumped(
 
 
 def test_view_skipped_by_mydumper_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    write = f"echo >{tmp_path}/dump/app.good-schema-view.sql"
-    (warning,) = dumped(tmp_path / "mydumper", monkeypatch, write, itertools.repeat(True)).warnings
-    assert "skipped 1 views (app.broken)" in warning
+    views = [Definition("VIEW", "app", name, name.encode(), broken=name == "broken") for name in ("broken", "good")]
+    (warning,) = dumped(tmp_path / "mydumper", monkeypatch, "", itertools.repeat(True), defined=views).warnings
+    script = (tmp_path / "programs.sql").read_text()
+    assert "may lack them: app.broken." in warning and "good" in script and "broken" not in script
 
 
 @pytest.mark.parametrize(
