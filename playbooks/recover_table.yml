@@ -1,6 +1,7 @@
 ---
 # Restores one table to a point in time, into a staging table on the primary, and compares it with the live table.
 #   -e mysql_ha_restore_table=shop.orders -e mysql_ha_restore_before=<uuid:number>     or _until, _through, as point_in_time
+#   -e mysql_ha_restore_table=shop.orders,shop.items ...                               several tables, staged in a schema of their own
 # Any further action needs a second run that names it:
 #   -e mysql_ha_restore_table=shop.orders -e mysql_ha_recover_action=merge             inserts rows missing from the live table
 #                                                                  ...=swap, export, discard
@@ -13,7 +14,9 @@
   gather_facts: false
   any_errors_fatal: true
   vars: &wanted
-    recover_table: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_table') }}"
+    # The playbook recover_schema runs these plays with recover_whole_schemas.
+    recover_table: "{{ '' if recover_whole_schemas | default(false) else lookup('lossless.mysql_ha.value', 'mysql_ha_restore_table') }}"
+    recover_schema: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_schema') if recover_whole_schemas | default(false) else '' }}"
     recover_action: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_recover_action') }}"
     recover_until: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until') }}"
     recover_through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
@@ -24,11 +27,13 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Require a table name
+    - name: Require a table or schema name
       run_once: true
       ansible.builtin.assert:
-        that: recover_table != ''
-        fail_msg: No table to recover was given. Add -e mysql_ha_restore_table=schema.table.
+        that: recover_table ~ recover_schema != ''
+        fail_msg: >-
+          {{ 'No schema to recover was given. Add -e mysql_ha_restore_schema=NAME.' if recover_whole_schemas | default(false)
+             else 'No table to recover was given. Add -e mysql_ha_restore_table=schema.table, or run the playbook recover_schema.' }}
         quiet: true
 
     # An export to an SQL file does not need the primary.
@@ -43,7 +48,7 @@
       ansible.builtin.assert:
         that: recover_cluster.primary in groups.all
         fail_msg: >-
-          Cannot recover the table: the primary ({{ recover_cluster.primary or 'none' }}) is not a host of the
+          Cannot recover: the primary ({{ recover_cluster.primary or 'none' }}) is not a host of the
           inventory. Run the playbook lossless.mysql_ha.status for details.
         quiet: true
       when: recover_action != 'export'
@@ -56,7 +61,7 @@
       changed_when: false
       when: recover_action != 'export'
 
-- name: Restore the table on the backup host
+- name: Restore a copy on the backup host
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup')[:1] }}"
   gather_facts: false
   any_errors_fatal: true
@@ -84,29 +89,34 @@
         before: "{{ recover_before or omit }}"
         without: "{{ recover_without }}"
         backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') or omit }}"
+        timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         replay: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_replay') }}"
-        tables: ["{{ recover_table }}"]
+        tables: "{{ [recover_table] | select | list }}"
         key_file: "{{ backup_key_file | default('', true) or omit }}"
       when: recover_until ~ recover_through ~ recover_before != '' or recover_without | length > 0
 
-    - name: Read the definition of the restored table
+    - name: Read the restored definitions
       become: true
       become_user: lossless-mysql-backup
       vars: *as_backup_user
       lossless.mysql_ha.mysql_restored_rows:
         state: described
-        table: "{{ recover_table }}"
+        table: "{{ recover_table or omit }}"
+        schema: "{{ recover_schema or omit }}"
         copy: "{{ recover_into }}"
+        repository: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}"
+        key_file: "{{ backup_key_file | default('', true) or omit }}"
       register: recover_described
       check_mode: false
 
-    - name: Export the table to a file
+    - name: Export to SQL
       become: true
       become_user: lossless-mysql-backup
       vars: *as_backup_user
       lossless.mysql_ha.mysql_restored_rows:
         state: exported
-        table: "{{ recover_table }}"
+        table: "{{ recover_table or omit }}"
+        schema: "{{ recover_schema or omit }}"
         copy: "{{ recover_into }}"
         directory: "{{ recover_into | dirname }}/exports"
       register: recover_exported
@@ -119,7 +129,7 @@
           lossless-mysql-backup
       when: recover_action == 'export'
 
-- name: Recover the table on the primary
+- name: Recover on the primary
   hosts: "{{ groups.recover_on | default([]) }}"
   gather_facts: true
   any_errors_fatal: true
@@ -145,7 +155,8 @@
         - name: Create the staging table and its temporary account
           lossless.mysql_ha.mysql_restored_table:
             state: expected
-            table: "{{ recover_table }}"
+            table: "{{ recover_table or omit }}"
+            schema: "{{ recover_schema or omit }}"
             definition: "{{ recover_definition }}"
             account_host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_account_host') }}"
             account_password: "{{ recover_password }}"
@@ -161,7 +172,8 @@
           become_user: lossless-mysql-backup
           lossless.mysql_ha.mysql_restored_rows:
             state: sent
-            table: "{{ recover_table }}"
+            table: "{{ recover_table or omit }}"
+            schema: "{{ recover_schema or omit }}"
             copy: "{{ recover_into }}"
             primary: "{{ inventory_hostname }}"
             servers: "{{ recover_servers }}"
@@ -178,10 +190,18 @@
               {{ found }}
           register: recover_sent
           when: recover_expected.account | default('') != ''
+          # Ansible skips the clean-up for an unreachable host, but not for a failed task.
+          ignore_unreachable: true
+
+        - name: Stop if the backup host was lost during the transfer
+          ansible.builtin.fail:
+            msg: "{{ recover_backup_host }} is unreachable: {{ recover_sent.msg | default('') }} Run this again when it is back."
+          when: recover_sent is unreachable
 
         - name: Compare the staging table with the live table
           lossless.mysql_ha.mysql_restored_table:
-            table: "{{ recover_table }}"
+            table: "{{ recover_table or omit }}"
+            schema: "{{ recover_schema or omit }}"
             definition: "{{ recover_definition or omit }}"
             rows: "{{ recover_sent.rows | default(0) }}"
             login_unix_socket: "{{ server_socket }}"
@@ -197,7 +217,8 @@
         - name: Clean up any incomplete load
           lossless.mysql_ha.mysql_restored_table:
             state: given_up
-            table: "{{ recover_table }}"
+            table: "{{ recover_table or omit }}"
+            schema: "{{ recover_schema or omit }}"
             login_unix_socket: "{{ server_socket }}"
           vars: *on_the_server
 
@@ -207,7 +228,8 @@
         - name: Swap, merge or discard the staging table
           lossless.mysql_ha.mysql_restored_table:
             state: "{{ {'swap': 'swapped', 'merge': 'merged', 'discard': 'absent'}[recover_action] }}"
-            table: "{{ recover_table }}"
+            table: "{{ recover_table or omit }}"
+            schema: "{{ recover_schema or omit }}"
             definition: "{{ recover_definition or omit }}"
             fire_triggers: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_recover_fire_triggers') }}"
             login_unix_socket: "{{ server_socket }}"

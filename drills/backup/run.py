@@ -9,7 +9,17 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from drills.backup import broken, broken_restore, judge, methods, point_in_time, restores, stream, table_recovery
+from drills.backup import (
+    broken,
+    broken_restore,
+    drop_schema,
+    judge,
+    methods,
+    point_in_time,
+    restores,
+    stream,
+    table_recovery,
+)
 from drills.backup.drill_options import DrillOptions, Outcome
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
@@ -67,6 +77,11 @@ DRILLS: Mapping[str, Drill] = {
         "Rows are deleted, then the table is dropped: every row is recovered each time",
         {"table_recovery": table_recovery.recover},
         table_recovery.MUTANTS,
+    ),
+    "drop_schema": Drill(
+        "A schema is dropped under load, and recovered with its rows, routines, views, triggers, events and grants",
+        {"drop_schema": drop_schema.recover},
+        drop_schema.MUTANTS,
     ),
     "point_in_time": Drill(
         "Whatever happened between backup and target, the restore is exact or is refused",

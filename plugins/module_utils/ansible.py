@@ -77,11 +77,12 @@ _OPTION_HINTS = {
 """Hints for options of community.mysql that this collection does not have."""
 _LOCAL_MODULE_HINT = "this module acts as root on the host where it runs; select the host with delegate_to"
 
-UNLOGGED_OPTIONS = frozenset({"under_way"})
-"""Options that carry state from one call of a long task to the next (``plugin_utils/progress_action.py``).
+UNLOGGED_OPTIONS = frozenset({"under_way", "definition"})
+"""Options that carry state from one call of a long task to the next (``plugin_utils/progress_action.py``), or from
+one module to another.
 
-They contain row keys, and row values where those may be shown, so they are kept out of the host's log. ``no_log`` is
-unsuitable: it would mask the same keys in the result.
+They contain row keys, row values where those may be shown, and the text of stored programs, so they are kept out of the
+host's log. ``no_log`` is unsuitable: it would mask the same keys in the result.
 """
 
 

@@ -8,33 +8,51 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_restored_rows
-short_description: Describe, send or export one table of a restored copy
+short_description: Describe, send or export tables or schemas of a restored copy
 version_added: 0.2.0
 description:
   - >-
-    Reads a table from a copy created by M(lossless.mysql_ha.mysql_restore), on the host of that copy. Returns the
-    table's definition, sends its rows to the primary, or writes them to an SQL file.
+    Reads tables or whole schemas from a copy created by M(lossless.mysql_ha.mysql_restore), on the host of that copy.
+    Returns their definitions, sends their rows to the primary, or writes them to SQL files.
   - >-
     Rows are sent in small transactions, no faster than the replicas apply them, and each batch is verified on arrival.
     Only one batch is in memory, whatever the size of the table.
-  - The C(recover_table) playbook uses this module and M(lossless.mysql_ha.mysql_restored_table).
+  - >-
+    The playbooks C(recover_table) and C(recover_schema) use this module and
+    M(lossless.mysql_ha.mysql_restored_table).
 options:
   state:
     description:
-      - V(described) only returns the table's definition.
+      - V(described) only returns the definitions.
       - >-
         V(sent) copies the rows to the staging table that M(lossless.mysql_ha.mysql_restored_table) created on the
         primary.
       - V(exported) writes them to a file that creates the table under a name different from the live table's.
+      - A schema or several tables are exported to a directory, whose table files create a staging schema.
     type: str
     choices: [described, sent, exported]
     required: true
   table:
     description:
       - >-
-        The table, as V(schema.table). Use backticks if the schema name contains a dot.
+        The table, as V(schema.table), or several separated by commas. Use backticks around a name that contains
+        a dot or a comma.
+      - Exactly one of O(table) and O(schema) is required.
     type: str
-    required: true
+  schema:
+    description:
+      - A whole schema with its views, routines, triggers and events, or several separated by commas.
+    type: str
+  repository:
+    description:
+      - >-
+        The backup repository. With O(state=described) and O(schema), its binlog shows which events were enabled on
+        the primary, which a restored copy does not. Without it, such events are recovered as disabled.
+    type: path
+  key_file:
+    description:
+      - The file with the encryption key of O(repository).
+    type: path
   copy:
     description:
       - The directory of the copy.
@@ -138,7 +156,7 @@ EXAMPLES = r"""
 RETURN = r"""
 definition:
   description:
-    - The table definition for M(lossless.mysql_ha.mysql_restored_table); empty if there is no copy.
+    - The definitions for M(lossless.mysql_ha.mysql_restored_table); empty if there is no copy.
   returned: with O(state=described)
   type: dict
 rows:
@@ -153,7 +171,7 @@ not_waited_for:
   elements: str
   sample: []
 path:
-  description: Path of the export file.
+  description: Path of the export file or directory.
   returned: with O(state=exported)
   type: str
   sample: /var/lib/lossless-mysql-ha-restored/exports/shop.orders__restored_20261223_115958_3fa9c17b.sql
@@ -182,13 +200,17 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.schema import source
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 
 SPEC = {
     "state": {"type": "str", "choices": ["described", "sent", "exported"], "required": True},
-    "table": {"type": "str", "required": True},
+    "table": {"type": "str"},
+    "schema": {"type": "str"},
+    "repository": {"type": "path"},
+    "key_file": {"type": "path", "no_log": False},
     "copy": {"type": "path", "required": True},
     "directory": {"type": "path"},
     "primary": {"type": "str"},
@@ -215,30 +237,27 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """Describe, send or export one table of the copy; see ``restore/table/run.py``."""
-    request = run.CopyRequest(
-        params["copy"],
-        search.parse_table_name(params["table"]),
-        program=params["program"] or "",
-        statement=params["statement_timeout"],
-        start=params["start_timeout"],
+    """Describe, send or export; see ``restore/table/run.py`` for one table, and ``restore/schema/source.py``."""
+    names = object_names.parse_names(params["table"], params["schema"])
+    single = len(names) == 1 and params["schema"] is None
+    access = run.CopyAccess(
+        params["copy"], params["program"] or "", statement=params["statement_timeout"], start=params["start_timeout"]
     )
     pausing = run.Pausing(params["pause_after"], params["under_way"])
     if params["state"] == "described":
-        report = run.describe_table(request)
+        archive = source.Archive(params["repository"] or "", params["key_file"] or "")
+        report = run.describe_table(access, names[0]) if single else source.describe(access, names, archive)
+    elif params["state"] == "exported" and single:
+        report = run.export_table(access, names[0], params["directory"], pausing, check_only=check_mode)
     elif params["state"] == "exported":
-        report = run.export_table(request, params["directory"], pausing, check_only=check_mode)
+        report = source.export_files(access, names, params["directory"], pausing, check_only=check_mode)
     else:
         login = Login(params["login_user"], params["login_password"] or "", ca=params["ca_cert"] or "")
-        report = run.send_rows(
-            request,
-            params["primary"],
-            params["servers"],
-            login,
-            pausing,
-            catch_up_timeout=params["replica_patience"],
-            check_only=check_mode,
-        )
+        destination = run.Destination(params["primary"], params["servers"], login, params["replica_patience"])
+        if single:
+            report = run.send_rows(access, names[0], destination, pausing, check_only=check_mode)
+        else:
+            report = source.send_rows(access, names, destination, pausing, check_only=check_mode)
     return glue.Outcome(report.changed, report.values)
 
 
@@ -246,6 +265,8 @@ def main():
     glue.run(
         SPEC,
         work,
+        mutually_exclusive=[["table", "schema"]],
+        required_one_of=[["table", "schema"]],
         required_if=[
             ["state", "exported", ["directory"]],
             ["state", "sent", ["primary", "servers", "login_user", "login_password"]],

@@ -8,26 +8,37 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_restored_table
-short_description: Stage a restored table on the primary, then compare, swap or merge it
+short_description: Stage restored tables or schemas on the primary, then compare, swap or merge them
 version_added: 0.2.0
 description:
   - >-
     Stages a table from a restored copy next to the live table on the primary, as C(orders__restored_TIME), and reports
     which rows differ. Only V(swapped) and V(merged) change the live table.
   - >-
+    Several tables, or whole schemas, are staged under their own names in a schema such as C(shop__restored_TIME). A
+    swap makes all of them live in one atomic statement, and a merge works parents first. For a whole schema, both also
+    create its routines with their grants, its views and its events.
+  - >-
     Refuses a swap or a merge that would lose or corrupt data because of foreign keys, triggers or changed columns, and
     reports how to proceed.
   - >-
     Runs on the primary's host and connects through the Unix socket. It refuses to run on a server that the current
     membership record does not name as primary.
-  - The C(recover_table) playbook uses this module and M(lossless.mysql_ha.mysql_restored_rows).
+  - >-
+    The playbooks C(recover_table) and C(recover_schema) use this module and
+    M(lossless.mysql_ha.mysql_restored_rows).
 options:
   table:
     description:
       - >-
-        The live table, as V(schema.table). Use backticks if the schema name contains a dot. It may have been dropped.
+        The live or dropped table, as V(schema.table), or several separated by commas. Use backticks around a name
+        that contains a dot or a comma.
+      - Exactly one of O(table) and O(schema) is required.
     type: str
-    required: true
+  schema:
+    description:
+      - A whole schema with its views, routines, triggers and events, or several separated by commas.
+    type: str
   state:
     description:
       - >-
@@ -51,6 +62,7 @@ options:
       - >-
         The definition that M(lossless.mysql_ha.mysql_restored_rows) returns with state V(described). Required for
         O(state=expected). Without it, the primary must have exactly one restored version of the table.
+      - With a schema or several tables, it is required for every state but V(absent) and V(given_up).
     type: dict
   rows:
     description:
@@ -138,7 +150,7 @@ account:
   type: str
   sample: lossless_recover_3fa9c17b
 restored:
-  description: The name of the restored table; empty when it was swapped in.
+  description: The name of the restored table, or of the first staging schema; empty when it was swapped in.
   returned: with O(state=present) and O(state=merged)
   type: str
   sample: orders__restored_20261223_115958_3fa9c17b
@@ -148,6 +160,12 @@ rows:
   returned: with O(state=present) and O(state=merged)
   type: dict
   sample: {restored: 949, live: 901, only_restored: 48, only_live: 0, different: 1, examples: {different: [id 7]}}
+tables:
+  description: The name, the row counts and the example keys of each staged table. RV(rows) has the totals.
+  returned: with O(state=present) and O(state=merged), for a schema or several tables
+  type: list
+  elements: dict
+  sample: [{table: shop.orders, restored: 949, live: 901, only_restored: 48, only_live: 0, different: 0, examples: {}}]
 against:
   description: The current reasons to refuse C(swap) and C(merge), each with code, message, evidence and next step.
   returned: with O(state=present) and O(state=merged)
@@ -183,12 +201,16 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.schema import run as schema_run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.schema.snapshot import SelectionSnapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table.definition import TableSnapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 
 SPEC = {
-    "table": {"type": "str", "required": True},
+    "table": {"type": "str"},
+    "schema": {"type": "str"},
     "state": {
         "type": "str",
         "choices": ["expected", "present", "swapped", "merged", "absent", "given_up"],
@@ -209,17 +231,40 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """Bring the staging table to the requested state; see ``restore/table/run.py``."""
-    request = run.StagingRequest(
-        Login(params["login_user"], unix_socket=params["login_unix_socket"]),
-        search.parse_table_name(params["table"]),
-        run.parse_snapshot(params["definition"]),
-        statement=params["statement_timeout"],
-        check_only=check_mode,
-        fire_triggers=params["fire_triggers"],
-    )
+    """Bring the staging table or schemas to the requested state."""
+    names = object_names.parse_names(params["table"], params["schema"])
+    login = Login(params["login_user"], unix_socket=params["login_unix_socket"])
+    options = {
+        "statement": params["statement_timeout"],
+        "check_only": check_mode,
+        "fire_triggers": params["fire_triggers"],
+    }
     pausing = run.Pausing(params["pause_after"], params["under_way"])
-    handlers = {
+    if len(names) == 1 and params["schema"] is None:
+        snapshot = run.parse_snapshot(params["definition"], TableSnapshot.from_dict)
+        handlers = table_handlers(run.StagingRequest(login, names[0], snapshot, **options), params, pausing)
+    else:
+        snapshot = run.parse_snapshot(params["definition"], SelectionSnapshot.from_dict)
+        handlers = schema_handlers(schema_run.SelectionRequest(login, names, snapshot, **options), params, pausing)
+    report = handlers[params["state"]]()
+    return glue.Outcome(report.changed, report.values)
+
+
+def schema_handlers(request, params, pausing):
+    """Return the function for each state of a schema or several tables; see ``restore/schema/run.py``."""
+    return {
+        "expected": lambda: schema_run.create_staging(request, params["account_host"], params["account_password"]),
+        "present": lambda: schema_run.complete_and_compare(request, params["rows"], pausing),
+        "swapped": lambda: schema_run.swap(request),
+        "merged": lambda: schema_run.merge(request, pausing),
+        "absent": lambda: schema_run.drop_staging(request),
+        "given_up": lambda: schema_run.abort_transfer(request),
+    }
+
+
+def table_handlers(request, params, pausing):
+    """Return the function for each state of one table; see ``restore/table/run.py``."""
+    return {
         "expected": lambda: run.create_staging(request, params["account_host"], params["account_password"]),
         "present": lambda: run.complete_and_compare(request, params["rows"], pausing),
         "swapped": lambda: run.swap_tables(request),
@@ -227,12 +272,16 @@ def work(params, check_mode, _warn):
         "absent": lambda: run.drop_restored_table(request),
         "given_up": lambda: run.abort_transfer(request),
     }
-    report = handlers[params["state"]]()
-    return glue.Outcome(report.changed, report.values)
 
 
 def main():
-    glue.run(SPEC, work, required_if=[["state", "expected", ["definition", "account_password"]]])
+    glue.run(
+        SPEC,
+        work,
+        mutually_exclusive=[["table", "schema"]],
+        required_one_of=[["table", "schema"]],
+        required_if=[["state", "expected", ["definition", "account_password"]]],
+    )
 
 
 if __name__ == "__main__":

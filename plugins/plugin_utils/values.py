@@ -194,6 +194,11 @@ def joined(value: Any) -> str:
     return ",".join(list_of(text)(value))
 
 
+def sql_names(value: Any) -> str:
+    """Parse a name, or a list of names, into comma-separated text. The modules split it, minding backticks."""
+    return ",".join(map(text, value)) if isinstance(value, (list, tuple)) else text(value)
+
+
 def list_of(kind: Parser, separators: str = ",") -> Parser:
     """Return a parser for a list, which also accepts a comma-separated string or a single entry."""
 

@@ -7,7 +7,7 @@ cannot express: a date in it becomes a string). Callers that copy rows still com
 
 from __future__ import annotations
 
-from typing import Sequence
+from typing import Callable, Optional, Sequence
 
 from .layout import BYTES, GEOMETRIES, NAMED, REALS, TEXTS, TIMES, ColumnFacts, Layout
 from .lookup import quoted
@@ -23,15 +23,18 @@ def written(layout: Layout) -> tuple[ColumnFacts, ...]:
     return tuple(column for column in layout.columns if not column.generated)
 
 
-def row(columns: Sequence[ColumnFacts]) -> str:
-    """Return SQL that renders a row as ``(1, 'one', NULL)`` in UTF-8, or NULL if it is too large for the server."""
+def row(columns: Sequence[ColumnFacts], json: Optional[Callable[[str], str]] = None) -> str:
+    """Return SQL that renders a row as ``(1, 'one', NULL)`` in UTF-8, or NULL if it is too large for the server.
+
+    :param json: returns the SQL that renders a JSON column, given its quoted name. The default is the JSON text.
+    """
     # A binary collation keeps the bytes unchanged, whatever the character sets of the other arguments.
-    values = ", _binary', ', ".join(_value(column) for column in columns) or "''"
+    values = ", _binary', ', ".join(_value(column, json) for column in columns) or "''"
     return f"CONCAT(_binary'(' COLLATE `binary`, {values}, _binary')')"
 
 
-def _value(column: ColumnFacts) -> str:
-    rendered = _literal(column)
+def _value(column: ColumnFacts, json: Optional[Callable[[str], str]]) -> str:
+    rendered = json(quoted(column.name)) if json and column.data_type == "json" else _literal(column)
     return f"IF({quoted(column.name)} IS NULL, _binary'NULL', {rendered})" if column.nullable else rendered
 
 

@@ -30,9 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table.de
     Trigger,
     body_of,
     differences,
-    garbled_labels,
     parse,
-    with_labels,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import literals
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import ColumnFacts, Layout
@@ -150,11 +148,15 @@ def test_trigger_body_is_kept_verbatim() -> None:
     )
 
 
-def test_garbled_enum_values_are_restored() -> None:
-    (column,) = parse("shop", "t", "CREATE TABLE `t` (`a``?` enum('it''s,)','?','x\\\\') COMMENT '?')").parts
-    assert garbled_labels(column) == [1]
-    assert with_labels(column, {1: "😀'\\"}) == "`a``?` enum('it''s,)','😀''\\\\','x\\\\') COMMENT '?'"
-    assert not any(map(garbled_labels, parse("shop", "orders", ORDERS).parts))
+def test_recreated_column_with_its_character_set_spelled_out_is_no_difference() -> None:
+    implicit, explicit = (facts(more=f"{charset} COLLATE latin1_bin") for charset in ("", " CHARACTER SET latin1"))
+    assert not differences(implicit.definition, explicit.definition)
+    assert differences(implicit.definition, facts(more=" CHARACTER SET ascii COLLATE ascii_bin").definition)
+
+
+def test_staging_table_named_after_another_letter_case_is_found() -> None:
+    left = names.StagingNames("orderline", names.mark("OrderLine", "2026-12-23 11:59:58 UTC", "")).arriving
+    assert names.marks("orderline", [left], names.ARRIVING, spelling="OrderLine")
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
@@ -230,14 +232,16 @@ def test_merge_repeats_passes_for_rows_that_precede_their_parents(
 
 def test_discard_reports_a_restored_table_from_another_point_in_time() -> None:
     request = mock.MagicMock(table=TableName("shop", "orders"), check_only=False)
+    request.primary().__enter__().table = request.table
     request.primary().__enter__().restored.return_value = [BESIDE.restored]
     (output,) = run.drop_restored_table(request).values["summary"]
     assert output.startswith(f"shop.{BESIDE.restored} is from a different point in time")
 
 
-def test_possibly_garbled_expression_is_reported() -> None:
-    (output,) = summary.format_garbled(facts(more=",\n  `g` varchar(9) DEFAULT (concat(_utf8mb4'????'))").definition)
-    assert "check g:" in output and not summary.format_garbled(facts().definition)
+def test_staging_table_that_differs_from_the_copy_is_reported() -> None:
+    original = facts(more=" DEFAULT 'Köln'").definition
+    (output,) = summary.format_inexact(facts(more=" DEFAULT 'KÃ¶ln'").definition, original)
+    assert "primary: `t` varchar(9) DEFAULT 'KÃ¶ln'" in output and not summary.format_inexact(original, original)
 
 
 def test_merge_summary_names_child_tables_that_may_lack_rows() -> None:

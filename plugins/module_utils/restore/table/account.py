@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Manage the temporary account that can write to one staging table, and nothing else, during the transfer.
+"""Manage the temporary account that can write to the staging tables, and nothing else, during the transfer.
 
 An account statement on a primary without semi-sync acknowledgements blocks all logins (``account_change.py``), so a
 test commit comes first. If it does not return, an earlier account is left in place: its staging table no longer exists,
@@ -7,6 +7,8 @@ its password expires after a day, and the next run removes it.
 """
 
 from __future__ import annotations
+
+from typing import Sequence
 
 from ...binlog.statement_names import TableName
 from ...errors import HaError
@@ -40,9 +42,9 @@ def commit_is_acknowledged(login: Login, term: int, *, within: float) -> bool:
 
 
 def create_account(
-    session: Session, table: TableName, into: TableName, host: str, password: str, *, within: float
+    session: Session, table: TableName, into: Sequence[TableName], host: str, password: str, *, within: float
 ) -> str:
-    """Create the account with privileges on the table ``into`` only.
+    """Create the account with privileges on the tables and schemas ``into`` only.
 
     :returns: the user name.
     """
@@ -52,7 +54,9 @@ def create_account(
     # Percent signs must be doubled in a statement with bound values.
     sql = f"CREATE USER {account.replace('%', '%%')} IDENTIFIED BY %s {options}"
     session.execute(sql, (password or random_password(),), within=within, secret=True)
-    session.execute(f"GRANT SELECT, INSERT ON {quote_table(into)} TO {account}", within=within)
+    for each in into:
+        scope = quote_table(each) if each.table else f"{quote_table(each)}.*"
+        session.execute(f"GRANT SELECT, INSERT ON {scope} TO {account}", within=within)
     return user
 
 

@@ -7,8 +7,8 @@ import dataclasses
 import re
 from typing import Any, Mapping, Sequence
 
+from ...backup.definition_text import comparable
 from ...binlog.statement_names import TableName, part_at, tokens_of
-from ...rows.definitions import normalize_definition
 from ...rows.layout import Layout
 from ...rows.lookup import quoted
 from .names import StagingNames
@@ -19,10 +19,12 @@ _PIECE = re.compile(
 )
 _UNIQUE = ("PRIMARY KEY", "UNIQUE KEY")
 _GENERATED = re.compile(r"_(?:ibfk|chk)_\d+")
+_COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
+_FLOAT_DEFAULT = re.compile(r"(?:`[^`]*`)+ float\b[^']*? DEFAULT ('[^']*')")
 _ENCRYPTED = re.compile(r"ENCRYPTION\s*=\s*'Y'", re.IGNORECASE)
 _BEFORE_BODY = re.compile(r'(?:`[^`]*`|"[^"]*"|[^`"])*? FOR EACH ROW ')
-_LABEL = re.compile(r"'(?:[^'\\]|\\.|'')*'", re.DOTALL)
-_LABELS = re.compile(rf"(?:`[^`]*`)+ (?:enum|set)\(((?:{_LABEL.pattern},?)+)\)", re.DOTALL)
+_CHARSET = re.compile(r"^((?:`[^`]*`)+ \w+(?:\((?:'(?:[^'\\]|\\.)*'|[^')])*\))?) CHARACTER SET \w+(?= COLLATE )")
+"""The server adds a column's character set to its collation once that was given explicitly, as in a recreated table."""
 
 COLUMN, KEY, CHECK, FOREIGN = "column", "key", "check", "foreign"
 
@@ -64,6 +66,14 @@ class ForeignKey:
     parent_columns: tuple[str, ...]
     rest: str
 
+    def add(self, name: str, parent: TableName) -> str:
+        """Return the ALTER TABLE clause that adds this key under this name; empty lets the server choose one."""
+        columns, others = (", ".join(map(identifier, each)) for each in (self.columns, self.parent_columns))
+        constraint = f"CONSTRAINT {identifier(name)} " if name else ""
+        return (
+            f"ADD {constraint}FOREIGN KEY ({columns}) REFERENCES {quote_table(parent)} ({others}) {self.rest}".strip()
+        )
+
 
 @dataclasses.dataclass(frozen=True)
 class Trigger:
@@ -77,6 +87,11 @@ class Trigger:
     sql_mode: str
     charset: str
     collation: str
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """Return the session variables under which it was created."""
+        return {"character_set_client": self.charset, "collation_connection": self.collation, "sql_mode": self.sql_mode}
 
     def create(self, named: TableName, name: str) -> str:
         """Return the CREATE TRIGGER statement for the given table and trigger name."""
@@ -100,6 +115,22 @@ class Definition:
         return bool(_ENCRYPTED.search(self.tail))
 
     @property
+    def auto_increment(self) -> int:
+        """Return the next AUTO_INCREMENT value; 0 if none is shown."""
+        found = _COUNTER.search(self.tail)
+        return int(found[1]) if found else 0
+
+    @property
+    def checks(self) -> tuple[str, ...]:
+        """Return the names of the CHECK constraints."""
+        return tuple(part.name for part in self.parts if part.kind == CHECK)
+
+    @property
+    def named_checks(self) -> tuple[str, ...]:
+        """Return the names of the CHECK constraints that the server did not generate."""
+        return tuple(name for name in self.checks if not self.is_generated(name))
+
+    @property
     def foreign_keys(self) -> tuple[ForeignKey, ...]:
         return tuple(_foreign(self.named.schema, part) for part in self.parts if part.kind == FOREIGN)
 
@@ -109,28 +140,39 @@ class Definition:
         keys = (_key_parts(part.text) for part in self.parts if part.kind == KEY and part.text.startswith(_UNIQUE))
         return tuple(key for key in keys if key)
 
+    def alter(self, named: TableName, changes: str) -> str:
+        """Return ALTER TABLE for a table with these columns. It repeats FLOAT defaults, which ALTER would round."""
+        floats = ((part.name, _FLOAT_DEFAULT.match(part.text)) for part in self.parts if part.kind == COLUMN)
+        defaults = (f"ALTER COLUMN {identifier(name)} SET DEFAULT {found[1]}" for name, found in floats if found)
+        return f"ALTER TABLE {quote_table(named)} {', '.join([changes, *defaults])}"
+
     def is_generated(self, name: str) -> bool:
         """Return whether the server generated this constraint name, and so changes it when the table is renamed."""
         return name.startswith(self.named.table) and bool(_GENERATED.fullmatch(name[len(self.named.table) :]))
 
     def create(self, staging: StagingNames, name: str, *, encrypted: bool) -> str:
-        """Return CREATE TABLE for the same table under another name in its schema.
+        """Return CREATE TABLE for the same table under another name in its schema; see ``create_as``."""
+        checks = {each: staging.unique_name(each) for each in self.named_checks}
+        return self.create_as(TableName(self.named.schema, name), checks, encrypted=encrypted)
+
+    def create_as(self, named: TableName, checks: Mapping[str, str], *, encrypted: bool) -> str:
+        """Return CREATE TABLE for the same table under another name.
 
         Foreign keys are omitted, because they would block changes to the parent tables.
 
+        :param checks: the new name of each CHECK constraint. The server generates the names of the others.
         :param encrypted: add ENCRYPTION='Y', so that the rows are not stored in clear text.
         """
         lines = []
         for part in self.parts:
-            own = part.kind == CHECK and not self.is_generated(part.name)
-            if part.kind != FOREIGN:
-                lines.append(
-                    f"CONSTRAINT {identifier(staging.unique_name(part.name))} {part.text}" if own else part.text
-                )
+            if part.kind == CHECK and part.name in checks:
+                lines.append(f"CONSTRAINT {identifier(checks[part.name])} {part.text}")
+            elif part.kind != FOREIGN:
+                lines.append(part.text)
         tail = self.tail
         if encrypted and not self.encrypted:
             tail = f"ENCRYPTION='Y' {tail}"
-        return f"CREATE TABLE {quote_table(TableName(self.named.schema, name))} ({', '.join(lines)}) {tail}"
+        return f"CREATE TABLE {quote_table(named)} ({', '.join(lines)}) {tail}"
 
 
 def parse(schema: str, table: str, text: str) -> Definition:
@@ -161,23 +203,6 @@ def body_of(trigger: str) -> str:
     if head is None:
         raise AssertionError("SHOW CREATE TRIGGER always includes FOR EACH ROW")
     return trigger[head.end() :]
-
-
-def garbled_labels(column: Part) -> list[int]:
-    """Return the 0-based positions of ENUM or SET values that may be garbled: a 4-byte character is shown as ``?``."""
-    found = _LABELS.match(column.text)
-    return [position for position, label in enumerate(_LABEL.findall(found[1])) if "?" in label] if found else []
-
-
-def with_labels(column: Part, labels: Mapping[int, str]) -> str:
-    """Return the column definition with the ENUM or SET values at these positions replaced."""
-    found = _LABELS.match(column.text)
-    if found is None:
-        return column.text
-    shown = _LABEL.findall(found[1])
-    for position, label in labels.items():
-        shown[position] = "'" + label.replace("\\", "\\\\").replace("'", "''") + "'"
-    return f"{column.text[: found.start(1)]}{','.join(shown)}{column.text[found.end(1) :]}"
 
 
 def _part(text: str) -> Part:
@@ -287,23 +312,25 @@ class TableSnapshot:
 
 
 # --- comparing definitions -------------------------------------------------------------------------------------------
-def differences(live: Definition, restored: Definition) -> tuple[str, ...]:
+def differences(
+    live: Definition, restored: Definition, labels: tuple[str, str] = ("live", "restored")
+) -> tuple[str, ...]:
     """Describe the differences between two definitions; empty if there are none.
 
     Foreign keys are not compared: a restored table has none, and gets those of the live table in a swap.
     """
     now, then = _normalized_parts(live), _normalized_parts(restored)
     found = [
-        *(f"live: {each}" for each in now if each not in then),
-        *(f"restored: {each}" for each in then if each not in now),
+        *(f"{labels[0]}: {each}" for each in now if each not in then),
+        *(f"{labels[1]}: {each}" for each in then if each not in now),
     ]
-    if not found and now != then:
+    columns = [[part.name for part in each.parts if part.kind == COLUMN] for each in (live, restored)]
+    if not found and columns[0] != columns[1]:
         # An INSERT without a column list depends on the order.
         found.append("the order of columns and keys")
     return tuple(found)
 
 
 def _normalized_parts(definition: Definition) -> list[str]:
-    return [normalize_definition(each.text) for each in definition.parts if each.kind != FOREIGN] + [
-        normalize_definition(definition.tail)
-    ]
+    texts = [*(_CHARSET.sub(r"\1", each.text) for each in definition.parts if each.kind != FOREIGN), definition.tail]
+    return [comparable(text.encode()) for text in texts]

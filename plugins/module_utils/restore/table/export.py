@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from typing import Callable
+from typing import Callable, NamedTuple
 
 from ... import durable_file
 from ...binlog.statement_names import TableName
@@ -24,22 +24,35 @@ _HEAD = """-- {table} as it was at {moment}
 SET NAMES utf8mb4;
 SET time_zone = '+00:00';
 SET sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';
-USE {schema};
-{create};
+{statements}
 """
 
 
-def path_of(directory: str, snapshot: TableSnapshot) -> str:
-    """Return the path of the export file, which stays in ``directory`` whatever characters the names contain."""
-    name = re.sub(r"[^\w.-]", "_", f"{snapshot.schema}.{snapshot.staging.restored}", flags=re.ASCII).lstrip(".-")
-    return os.path.join(directory, f"{name}.sql")
+class ExportFile(NamedTuple):
+    """An SQL file to write. ``head``: the text before the rows, which creates the table ``into``."""
+
+    path: str
+    head: str
+    into: str
+
+
+def file_of(directory: str, snapshot: TableSnapshot) -> ExportFile:
+    """Return the file for a single table."""
+    name = snapshot.staging.restored
+    create = snapshot.definition.create(snapshot.staging, name, encrypted=False)
+    head = head_of(snapshot, f"USE {identifier(snapshot.schema)};\n{create};")
+    return ExportFile(os.path.join(directory, f"{file_name(f'{snapshot.schema}.{name}')}.sql"), head, name)
+
+
+def file_name(name: str) -> str:
+    """Return a file name that stays in its directory, whatever characters the name contains."""
+    return re.sub(r"[^\w.-]", "_", name, flags=re.ASCII).lstrip(".-")
 
 
 def export(
     copy: Session,
     table: Table,
-    snapshot: TableSnapshot,
-    directory: str,
+    target: ExportFile,
     checkpoint: ExportCheckpoint,
     *,
     paused: Callable[[], bool],
@@ -50,9 +63,9 @@ def export(
 
     :raises HaError: ``restore_place_unusable``; ``recover_row_too_large``.
     """
-    path = path_of(directory, snapshot)
+    path, directory = target.path, os.path.dirname(target.path)
     texts = RowReader(copy, table, bounds, statement=statement)
-    into = TableName("", snapshot.staging.restored)
+    into = TableName("", target.into)
     try:
         os.makedirs(directory, mode=0o700, exist_ok=True)
         flags = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | (0 if checkpoint.size else os.O_TRUNC)
@@ -60,7 +73,7 @@ def export(
             file.truncate(checkpoint.size)
             file.seek(checkpoint.size)
             if not checkpoint.size:
-                file.write(_head(snapshot).encode("utf-8"))
+                file.write(target.head.encode("utf-8"))
             for page, rows in texts.pages(checkpoint.after):
                 if rows:
                     file.write(f"{statements.insert(into, texts.columns, rows)};\n".encode())
@@ -76,17 +89,21 @@ def export(
         os.replace(f"{path}.part", path)
         durable_file.sync_directory(directory)
     except OSError as error:
-        raise HaError(
-            "restore_place_unusable",
-            f"{error.filename or path}: {error.strerror}",
-            evidence={"path": path, "errno": error.errno},
-            next_step="Free disk space there or choose another directory, then export again.",
-        ) from error
+        raise unwritable(path, error) from error
     checkpoint.done = True
 
 
-def _head(snapshot: TableSnapshot) -> str:
-    create = snapshot.definition.create(snapshot.staging, snapshot.staging.restored, encrypted=False)
+def unwritable(path: str, error: OSError) -> HaError:
+    return HaError(
+        "restore_place_unusable",
+        f"{error.filename or path}: {error.strerror}",
+        evidence={"path": path, "errno": error.errno},
+        next_step="Free disk space there or choose another directory, then export again.",
+    )
+
+
+def head_of(snapshot: TableSnapshot, create: str) -> str:
+    """Return the start of a table's file. ``create``: the statements that create the table."""
     # A line break in a name must not end the SQL comment.
     table = re.sub(r"\s", " ", f"{snapshot.schema}.{snapshot.table}")
-    return _HEAD.format(table=table, moment=snapshot.moment, schema=identifier(snapshot.schema), create=create)
+    return _HEAD.format(table=table, moment=snapshot.moment, statements=create)

@@ -6,22 +6,11 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional
 
+from ...backup import definitions
 from ...binlog.statement_names import TableName
 from ...consistency.tables import layout
 from ...server.session import Session
-from .definition import (
-    COLUMN,
-    Facts,
-    Part,
-    TableSnapshot,
-    Trigger,
-    body_of,
-    garbled_labels,
-    identifier,
-    parse,
-    quote_table,
-    with_labels,
-)
+from .definition import Facts, TableSnapshot, Trigger, body_of, parse, quote_table
 
 _TABLE_STATUS = (
     "SELECT ENGINE AS engine, IFNULL(DATA_LENGTH + INDEX_LENGTH, 0) AS size, IFNULL(TABLE_ROWS, 0) AS estimate"
@@ -39,7 +28,15 @@ _CHILDREN = (
     " FROM information_schema.REFERENTIAL_CONSTRAINTS"
     " WHERE UNIQUE_CONSTRAINT_SCHEMA = %s AND REFERENCED_TABLE_NAME = %s"
 )
-_LABELS = "lossless_labels"
+_STORED_NAME = (
+    "SELECT IF(@@GLOBAL.lower_case_table_names, LOWER(CONVERT(%s USING utf8mb3) COLLATE utf8mb3_tolower_ci), NULL)"
+    " AS name"
+)
+
+
+def stored_name(session: Session, named: TableName, *, within: float) -> TableName:
+    """Return the name as the server stores it: in lower case with ``lower_case_table_names``."""
+    return TableName(*(session.one(_STORED_NAME, (part,), within=within)["name"] or part for part in named))
 
 
 def read(session: Session, named: TableName, *, within: float) -> Optional[Facts]:
@@ -48,22 +45,25 @@ def read(session: Session, named: TableName, *, within: float) -> Optional[Facts
     found = layout(session, named, within=within) if status else None
     if found is None:
         return None
-    children = [
-        TableName(str(each["schema"]), str(each["table"])) for each in session.query(_CHILDREN, named, within=within)
-    ]
     return Facts(
-        parse(named.schema, named.table, _show_create(session, named, within)),
+        parse(*named, _exact_text(session, named, within)),
         found,
         tuple(_trigger(session, named.schema, each, within) for each in session.query(_TRIGGERS, named, within=within)),
-        tuple(each for each in children if each != named),
+        children(session, named, within=within),
         str(status["engine"] or ""),
         int(status["size"]),
         int(status["estimate"]),
     )
 
 
-def _show_create(session: Session, named: TableName, within: float) -> str:
-    return str(session.one(f"SHOW CREATE TABLE {quote_table(named)}", within=within)["Create Table"])
+def children(session: Session, named: TableName, *, within: float) -> tuple[TableName, ...]:
+    """Return the other tables whose foreign keys reference this name, even if it was dropped."""
+    rows = session.query(_CHILDREN, named, within=within)
+    return tuple(each for each in (TableName(str(row["schema"]), str(row["table"])) for row in rows) if each != named)
+
+
+def _exact_text(session: Session, named: TableName, within: float) -> str:
+    return definitions.read_table(session, *named, within=within).statement.decode()
 
 
 def _trigger(session: Session, schema: str, row: Mapping[str, Any], within: float) -> Trigger:
@@ -76,26 +76,5 @@ def _trigger(session: Session, schema: str, row: Mapping[str, Any], within: floa
 
 def read_snapshot(session: Session, facts: Facts, mark: str, moment: str, *, within: float) -> TableSnapshot:
     """Return the definition that another host needs to recreate the table."""
-    text = _show_create(session, facts.named, within)
-    for part in facts.definition.parts:
-        if part.kind == COLUMN and garbled_labels(part):
-            text = text.replace(part.text, with_labels(part, _labels(session, facts, part, within)), 1)
+    text = _exact_text(session, facts.named, within)
     return TableSnapshot(*facts.named, text, facts.triggers, facts.engine, facts.size, mark, moment)
-
-
-def _labels(session: Session, facts: Facts, column: Part, within: float) -> dict[int, str]:
-    """Return the ENUM or SET values that SHOW CREATE TABLE garbles, by storing them in a column of the same type."""
-    temporary, is_set = (
-        quote_table(TableName(facts.named.schema, _LABELS)),
-        facts.layout.column(column.name).data_type == "set",
-    )
-    like = f"SELECT {identifier(column.name)} AS label FROM {quote_table(facts.named)} LIMIT 0"
-    session.execute(f"CREATE TEMPORARY TABLE {temporary} {like}", within=within)
-    positions = {1 << each if is_set else each + 1: each for each in garbled_labels(column)}
-    session.execute(f"INSERT INTO {temporary} VALUES {', '.join(f'({number})' for number in positions)}", within=within)
-    rows = session.query(
-        f"SELECT CAST(label AS UNSIGNED) AS number, CONVERT(label USING utf8mb4) AS label FROM {temporary}",
-        within=within,
-    )
-    session.execute(f"DROP TEMPORARY TABLE {temporary}", within=within)
-    return {positions[int(row["number"])]: str(row["label"]) for row in rows if row["label"] is not None}

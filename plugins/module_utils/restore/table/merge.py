@@ -14,8 +14,8 @@ from . import policy
 from .checkpoints import MergeCheckpoint
 from .definition import Facts, ForeignKey, KeyPart
 from .pages import PAGE_LIMITS, PageLimits, next_page, table_sql, with_values
+from .primary import PrimaryConnection
 from .send import WRITE_SETTINGS
-from .staging_table import Primary
 
 _TRIES = 5
 _RETRYABLE = frozenset({1062, 1205, 1213})
@@ -24,14 +24,18 @@ _NO_PARENT = 1452
 
 
 class Merge:
-    """A resumable merge. After each batch it sleeps as long as the batch took, so that replicas can apply it."""
+    """A resumable merge. After each batch it sleeps as long as the batch took, so that replicas can apply it.
+
+    A row is skipped if it has no parent for one of the foreign keys ``needing_parent``.
+    """
 
     def __init__(
         self,
-        primary: Primary,
+        primary: PrimaryConnection,
         live: Facts,
         restored: Facts,
         *,
+        needing_parent: Sequence[ForeignKey] = (),
         bounds: PageLimits = PAGE_LIMITS,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
@@ -44,18 +48,15 @@ class Merge:
         self._sleep = sleep
         same = policy.shared_columns(live.layout, restored.layout)
         columns = ", ".join(quoted(each.name) for each in literals.written(live.layout) if each.name in same)
-        ours = quoted(restored.named.table)
-        free = " AND ".join(
-            f"NOT EXISTS (SELECT 1 FROM {table_sql(live.named)} AS taken WHERE {_same(key, ours)})"
-            for key in live.definition.unique
-            if {part.column for part in key} <= {column.name for column in restored.layout.columns}
-        )
+        ours = table_sql(restored.named)
+        known = [key for key in needing_parent if {*key.columns} <= set(same)]
+        free = " AND ".join([keys_are_free(live, restored), *(_has_parent(key, ours, itself=False) for key in known)])
         self._insert = (
             f"INSERT INTO {table_sql(live.named)} ({columns})"
             f" SELECT {columns} FROM {table_sql(restored.named)} WHERE {free}"
         )
         self._parents = " AND ".join(
-            _has_parent(key, ours)
+            _has_parent(key, ours, itself=True)
             for key in live.definition.foreign_keys
             if key.parent == live.named and {*key.columns, *key.parent_columns} <= set(same)
         )
@@ -100,8 +101,17 @@ class Merge:
         raise AssertionError("the last attempt raises")
 
 
-def _has_parent(key: ForeignKey, ours: str) -> str:
-    """Return an SQL condition: the row needs no parent, is its own parent, or has its parent in the live table."""
+def keys_are_free(live: Facts, restored: Facts) -> str:
+    """Return an SQL condition: no live row has one of the restored row's unique keys."""
+    return " AND ".join(
+        f"NOT EXISTS (SELECT 1 FROM {table_sql(live.named)} AS taken WHERE {_same(key, table_sql(restored.named))})"
+        for key in live.definition.unique
+        if {part.column for part in key} <= {column.name for column in restored.layout.columns}
+    )
+
+
+def _has_parent(key: ForeignKey, ours: str, *, itself: bool) -> str:
+    """Return an SQL condition: the row needs no parent, has it in the live table or, with ``itself``, is its own."""
 
     def is_in(table: str) -> str:
         pairs = zip(key.columns, key.parent_columns)
@@ -110,9 +120,8 @@ def _has_parent(key: ForeignKey, ours: str) -> str:
         )
 
     none = " OR ".join(f"{ours}.{quoted(name)} IS NULL" for name in key.columns)
-    return (
-        f"({none} OR ({is_in(ours)}) OR EXISTS (SELECT 1 FROM {table_sql(key.parent)} AS above WHERE {is_in('above')}))"
-    )
+    own = f" OR ({is_in(ours)})" if itself else ""
+    return f"({none}{own} OR EXISTS (SELECT 1 FROM {table_sql(key.parent)} AS above WHERE {is_in('above')}))"
 
 
 def _same(key: Sequence[KeyPart], ours: str) -> str:

@@ -65,11 +65,14 @@ def _digest(*parts: str) -> str:
     return hashlib.sha256("\0".join(parts).encode("utf-8", "surrogatepass")).hexdigest()[:4]
 
 
-def marks(table: str, names: Iterable[str], kind: str) -> list[str]:
-    """Return the suffixes of this table's restores that have a table of this kind, newest last."""
+def marks(table: str, names: Iterable[str], kind: str, *, spelling: str = "") -> list[str]:
+    """Return the suffixes of this table's restores that have a table of this kind, newest last.
+
+    :param spelling: the name in another letter case, which earlier releases hashed as it was typed.
+    """
     prefix = f"{table[:PREFIX_LENGTH]}{kind}"
     found = (_MARK.fullmatch(name, len(prefix)) for name in names if name.startswith(prefix))
-    return sorted(each[0] for each in found if each and each[1] == _digest(table))
+    return sorted(each[0] for each in found if each and each[1] in (_digest(table), _digest(spelling or table)))
 
 
 def account(schema: str, table: str) -> str:

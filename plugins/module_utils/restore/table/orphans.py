@@ -10,6 +10,7 @@ from ...consistency.queries import Table
 from ...rows.lookup import Bound, Range, quoted, within
 from .definition import Facts, ForeignKey
 from .pages import table_sql, with_values
+from .primary import PrimaryConnection
 from .staging_table import Primary
 
 _BATCH_ROWS = 50_000
@@ -27,20 +28,30 @@ def count(
         parents = [restored.named] if key.parent == primary.table else [key.parent]
         if lacking_in is not None and key.parent == primary.table:
             parents.append(key.parent)
-        number = sum(_in_ranges(primary, restored, key, parents, lacking_in))
+        number = count_for_key(primary, restored, key, parents, lacking_in)
         found[key.parent] = found.get(key.parent, 0) + number
     return found
 
 
-def _in_ranges(
-    primary: Primary, restored: Facts, key: ForeignKey, parents: Sequence[TableName], lacking_in: Optional[Facts]
-) -> list[int]:
-    table, numbers, after = Table(restored.named, restored.layout), [], None
+def count_for_key(
+    primary: PrimaryConnection,
+    restored: Facts,
+    key: ForeignKey,
+    parents: Sequence[TableName],
+    lacking_in: Optional[Facts] = None,
+) -> int:
+    """Return the number of rows whose parent row is in none of the tables ``parents``."""
     conditions = [f"{_qualified_column(restored, name)} IS NOT NULL" for name in key.columns]
     pairs = list(zip(key.columns, key.parent_columns))
     conditions += [_missing(restored, parent, pairs) for parent in parents]
     if lacking_in is not None:
-        conditions.append(_missing(restored, lacking_in.named, [(name, name) for name in restored.layout.key]))
+        conditions.append(is_lacking(restored, lacking_in))
+    return count_where(primary, restored, conditions)
+
+
+def count_where(primary: PrimaryConnection, restored: Facts, conditions: Sequence[str]) -> int:
+    """Count the rows that meet all conditions, in statements of limited size."""
+    table, number, after = Table(restored.named, restored.layout), 0, None
     while True:
         upto: Bound = None
         if table.key:
@@ -50,14 +61,19 @@ def _in_ranges(
         sql = (
             f"SELECT COUNT(*) AS number FROM {table_sql(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
         )
-        numbers.append(int(primary.session.one(*with_values(sql, values), within=primary.within)["number"]))
+        number += int(primary.session.one(*with_values(sql, values), within=primary.within)["number"])
         if upto is None:
-            return numbers
+            return number
         after = upto
 
 
+def is_lacking(restored: Facts, live: Facts) -> str:
+    """Return an SQL condition: the live table has no row with this restored row's key."""
+    return _missing(restored, live.named, [(name, name) for name in restored.layout.key])
+
+
 def _qualified_column(restored: Facts, column: str) -> str:
-    return f"{quoted(restored.named.table)}.{quoted(column)}"
+    return f"{table_sql(restored.named)}.{quoted(column)}"
 
 
 def _missing(restored: Facts, other: TableName, pairs: Sequence[tuple[str, str]]) -> str:

@@ -13,7 +13,7 @@ from ...rows import literals
 from ...rows.layout import ColumnFacts
 from ...rows.lookup import Bound, Range, RowLookupError, Statement, quoted, within
 from ...server.session import Session, StatementFailed
-from . import statements
+from . import json_values, statements
 from .definition import identifier
 
 _TEMPORARY = "lossless_rows"
@@ -86,6 +86,8 @@ def _within(table: Table, range_: Range) -> Statement:
 class RowReader:
     """Reads a table's rows as SQL literals (``literals.row``) from a server that is not being written to.
 
+    The session needs ``json_values.SETTINGS``.
+
     The rows of a table without a usable key are first numbered in a temporary table.
     """
 
@@ -95,7 +97,7 @@ class RowReader:
         self._bounds = bounds
         self._statement = statement
         self.columns: tuple[ColumnFacts, ...] = literals.written(table.layout)
-        self._row = literals.row(self.columns)
+        self._row = literals.row(self.columns, json_values.literal)
 
     def pages(self, after: Bound = None) -> Iterator[tuple[Page, list[str]]]:
         """Yield each page with its rows.

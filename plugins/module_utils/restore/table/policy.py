@@ -40,9 +40,10 @@ def _swap_refusals(live: Optional[Facts], restored: Facts, orphans: Mapping[Tabl
                 "recover_table_referenced",
                 f"foreign keys of {children} reference {_name(live.named)}, and would keep referencing the old table",
                 {"children": [_name(each) for each in live.children]},
-                "Merge instead, or drop these foreign keys, swap, and add them again.",
+                "Merge instead, or recover these tables too (mysql_ha_restore_table=a.b,a.c), or drop these foreign"
+                " keys, swap, and add them again.",
             )
-    yield from _orphans(restored, orphans)
+    yield from orphan_refusals(restored, orphans)
 
 
 def merge_refusals(
@@ -79,14 +80,16 @@ def _merge_refusals(
     if fired and not fire_triggers:
         yield Reason(
             "recover_triggers_fire",
-            f"each merged row would fire {', '.join(fired)}, as it did when it was first inserted",
+            f"each row merged into {_name(live.named)} would fire {', '.join(fired)},"
+            " as it did when it was first inserted",
             {"triggers": fired},
             "Review the triggers. If they should fire, add -e mysql_ha_recover_fire_triggers=yes; otherwise swap.",
         )
-    yield from _orphans(restored, orphans)
+    yield from orphan_refusals(restored, orphans)
 
 
-def _orphans(restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
+def orphan_refusals(restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
+    """Yield a reason for each parent table that lacks rows."""
     for parent, number in orphans.items():
         if number:
             yield Reason(

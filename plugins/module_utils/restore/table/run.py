@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Entry points of the single-table recovery modules: on the backup host (``CopyRequest``) and on the primary."""
+"""Entry points of the single-table recovery modules: on the backup host (``CopyAccess``) and on the primary."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import time
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, TypeVar
 
 from ...backup.programs import program_of
 from ...binlog.statement_names import TableName
@@ -17,7 +18,7 @@ from ...rows import session_settings
 from ...server.session import Login, Session
 from ...server.state import Member
 from ..instance import RestoredCopy
-from . import facts, names, orphans, policy, summary
+from . import facts, json_values, names, orphans, policy, summary
 from .checkpoints import (
     Checkpoint,
     CompareCheckpoint,
@@ -29,13 +30,15 @@ from .checkpoints import (
 )
 from .compare import Comparison
 from .definition import Facts, TableSnapshot
-from .export import export, path_of
+from .export import export, file_of
 from .merge import Merge
 from .names import StagingNames
 from .replica_throttle import ReplicaThrottle
 from .send import WRITE_SETTINGS, send
 from .staging_table import Primary
 from .swap import Swap
+
+Snapshot = TypeVar("Snapshot")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,45 +80,122 @@ def _paused(checkpoint: Checkpoint, line: str, changed: bool, **more: Any) -> Re
     )
 
 
-def _finished(changed: bool, line: str = "", **values: Any) -> Report:
+def finished(changed: bool, line: str = "", **values: Any) -> Report:
     return Report(changed, {"finished": True, "progress": {"line": line}, **values})
 
 
 # --- on the backup host ----------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
-class CopyRequest:
-    """A table of the restored copy in ``directory``. ``program``: path of mysqld, if it is not found by name."""
+class CopyAccess:
+    """The restored copy in ``directory``. ``program``: path of mysqld, if it is not found by name."""
 
     directory: str
-    table: TableName
     program: str = ""
     statement: float = 60.0
     start: float = 600.0
 
+    def exists(self) -> bool:
+        return bool(RestoredCopy(self.directory).metadata())
+
+    def open(self) -> tuple[Session, Mapping[str, Any]]:
+        """Start the copy if necessary. Return a session on it, and its metadata.
+
+        :raises HaError: ``recover_copy_gone``.
+        """
+        instance = RestoredCopy(self.directory)
+        metadata = instance.metadata()
+        if not metadata:
+            raise HaError(
+                "recover_copy_gone",
+                f"{self.directory} holds no restored copy",
+                evidence={"directory": self.directory},
+                next_step="Create it with mysql_restore, or run the playbook with a recovery target.",
+            )
+        instance.start(program_of("mysqld", self.program).path, metadata["options"], within=self.start)
+        session = instance.session(within=self.statement)
+        try:
+            session_settings.prepare(session, statement=self.statement, settings=json_values.SETTINGS)
+        except HaError:
+            session.close()
+            raise
+        return session, metadata
+
+
+def contents_id(metadata: Mapping[str, Any]) -> str:
+    """Return a text that identifies the transactions in a copy."""
+    return f"{metadata['gtid_executed']} without {metadata['left_out']}"
+
+
+def unknown_error(name: str, metadata: Mapping[str, Any]) -> HaError:
+    """Return the error for a table or schema that the copy does not have."""
+    if metadata.get("tables"):
+        return HaError(
+            "recover_table_unknown",
+            f"the restored copy has only {', '.join(metadata['tables'])}, not {name}",
+            evidence={"moment": metadata["moment"], "tables": metadata["tables"]},
+            next_step="Remove the copy (playbook point_in_time with -e mysql_ha_restore_state=absent), then run this"
+            " again with the recovery target.",
+        )
+    return HaError(
+        "recover_table_unknown",
+        f"{name} did not exist at {metadata['moment']}",
+        evidence={"moment": metadata["moment"]},
+        next_step="Check the spelling. The point_in_time playbook shows when it existed.",
+    )
+
+
+@dataclasses.dataclass(frozen=True)
+class Destination:
+    """Where rows are sent. ``members``: each with name, host and replication_port."""
+
+    primary: str
+    members: Sequence[Mapping[str, Any]]
+    login: Login
+    catch_up_timeout: float
+
+    @contextlib.contextmanager
+    def connect(self, statement: float) -> Iterator[tuple[Session, ReplicaThrottle]]:
+        """Yield a session on the primary, and the throttle for its replicas.
+
+        :raises HaError: ``unknown_member``.
+        """
+        by_name = {str(each["name"]): Member(**each) for each in self.members}
+        if self.primary not in by_name:
+            raise HaError(
+                "unknown_member",
+                f"there is no member {self.primary!r}",
+                evidence={"members": list(by_name)},
+                next_step="Set the option primary to a name from the option servers.",
+            )
+        member = by_name.pop(self.primary)
+        session = Session.connect(member.name, member.host, member.replication_port, self.login, within=statement)
+        followers = ReplicaThrottle(
+            list(by_name.values()), self.login, catch_up_timeout=self.catch_up_timeout, statement=statement
+        )
+        try:
+            session_settings.prepare(session, statement=statement, settings={**WRITE_SETTINGS, **json_values.SETTINGS})
+            yield session, followers
+        finally:
+            followers.close()
+            session.close()
+
 
 class _Copy:
-    """A session on the restored copy, which is started if necessary. Use it as a context manager."""
+    """A session on the restored copy, for one table. Use it as a context manager."""
 
-    def __init__(self, request: CopyRequest, metadata: Mapping[str, Any]) -> None:
-        instance = RestoredCopy(request.directory)
-        instance.start(program_of("mysqld", request.program).path, metadata["options"], within=request.start)
-        self.session = instance.session(within=request.statement)
+    def __init__(self, access: CopyAccess, table: TableName) -> None:
+        self.session, metadata = access.open()
         try:
-            session_settings.prepare(self.session, statement=request.statement)
-            found = facts.read(self.session, request.table, within=request.statement)
+            table = facts.stored_name(self.session, table, within=access.statement)
+            found = facts.read(self.session, table, within=access.statement)
             if found is None:
-                raise HaError(
-                    "recover_table_unknown",
-                    f"{request.table.schema}.{request.table.table} did not exist at {metadata['moment']}",
-                    evidence={"moment": metadata["moment"], "directory": request.directory},
-                    next_step="Check the spelling. The point_in_time playbook shows when the table existed.",
-                )
+                error = unknown_error(f"{table.schema}.{table.table}", metadata)
+                error.evidence["directory"] = access.directory
+                raise error
             self.facts: Facts = found
-            contents_id = f"{metadata['gtid_executed']} without {metadata['left_out']}"
-            mark = names.mark(request.table.table, str(metadata["moment"]), contents_id)
-            self.snapshot = facts.read_snapshot(
-                self.session, found, mark, str(metadata["moment"]), within=request.statement
-            )
+            moment = str(metadata["moment"])
+            mark = names.mark(table.table, moment, contents_id(metadata))
+            self.snapshot = facts.read_snapshot(self.session, found, mark, moment, within=access.statement)
         except HaError:
             self.session.close()
             raise
@@ -131,91 +211,41 @@ class _Copy:
         return Table(self.facts.named, self.facts.layout)
 
 
-def _open_copy(request: CopyRequest) -> _Copy:
-    metadata = RestoredCopy(request.directory).metadata()
-    if not metadata:
-        raise HaError(
-            "recover_copy_gone",
-            f"{request.directory} holds no restored copy",
-            evidence={"directory": request.directory},
-            next_step="Create it with mysql_restore, or run the recover_table playbook with a recovery target.",
-        )
-    return _Copy(request, metadata)
-
-
-def describe_table(request: CopyRequest) -> Report:
+def describe_table(access: CopyAccess, table: TableName) -> Report:
     """Return the table's definition in the restored copy; empty if there is no copy."""
-    if not RestoredCopy(request.directory).metadata():
-        return _finished(False, definition={})
-    with _open_copy(request) as copy:
-        return _finished(False, definition=dataclasses.asdict(copy.snapshot))
+    if not access.exists():
+        return finished(False, definition={})
+    with _Copy(access, table) as copy:
+        return finished(False, definition=dataclasses.asdict(copy.snapshot))
 
 
 def send_rows(
-    request: CopyRequest,
-    primary: str,
-    members: Sequence[Mapping[str, Any]],
-    login: Login,
-    pausing: Pausing,
-    *,
-    catch_up_timeout: float,
-    check_only: bool,
+    access: CopyAccess, table: TableName, destination: Destination, pausing: Pausing, *, check_only: bool
 ) -> Report:
-    """Send the table's rows to the staging table on the primary.
-
-    :param members: each with name, host and replication_port.
-    """
+    """Send the table's rows to the staging table on the primary."""
     if check_only:
-        return _finished(True, rows=0, not_waited_for=[])
-    by_name = {str(each["name"]): Member(**each) for each in members}
-    if primary not in by_name:
-        raise HaError(
-            "unknown_member",
-            f"there is no member {primary!r}",
-            evidence={"members": list(by_name)},
-            next_step="Set the option primary to a name from the option servers.",
-        )
-    primary_member, others = by_name.pop(primary), list(by_name.values())
+        return finished(True, rows=0, not_waited_for=[])
     paused, checkpoint = pausing.begin(), load_checkpoint(SendCheckpoint, pausing.under_way)
-    with _open_copy(request) as copy:
-        primary_session = Session.connect(
-            primary_member.name, primary_member.host, primary_member.replication_port, login, within=request.statement
-        )
-        followers = ReplicaThrottle(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
-        try:
-            session_settings.prepare(primary_session, statement=request.statement, settings=WRITE_SETTINGS)
-            into = TableName(request.table.schema, copy.snapshot.staging.arriving)
-            send(
-                copy.session,
-                copy.table,
-                primary_session,
-                into,
-                followers,
-                checkpoint,
-                paused=paused,
-                statement=request.statement,
-            )
-        finally:
-            followers.close()
-            primary_session.close()
+    with _Copy(access, table) as copy, destination.connect(access.statement) as (primary, followers):
+        into = TableName(copy.snapshot.schema, copy.snapshot.staging.arriving)
+        send(copy.session, copy.table, primary, into, followers, checkpoint, paused=paused, statement=access.statement)
     if not checkpoint.done:
         return _paused(checkpoint, checkpoint.line, True)
-    return _finished(True, checkpoint.line, rows=checkpoint.rows, not_waited_for=followers.left_out)
+    return finished(True, checkpoint.line, rows=checkpoint.rows, not_waited_for=followers.left_out)
 
 
-def export_table(request: CopyRequest, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
+def export_table(access: CopyAccess, table: TableName, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
     """Export the table to an SQL file."""
     paused, checkpoint = pausing.begin(), load_checkpoint(ExportCheckpoint, pausing.under_way)
-    with _open_copy(request) as copy:
-        path = path_of(directory, copy.snapshot)
+    with _Copy(access, table) as copy:
+        target = file_of(directory, copy.snapshot)
+        path = target.path
         if check_only or (not pausing.under_way and os.path.exists(path)):
-            return _finished(not os.path.exists(path), path=path)
-        export(
-            copy.session, copy.table, copy.snapshot, directory, checkpoint, paused=paused, statement=request.statement
-        )
+            return finished(not os.path.exists(path), path=path)
+        export(copy.session, copy.table, target, checkpoint, paused=paused, statement=access.statement)
     if not checkpoint.done:
         return _paused(checkpoint, checkpoint.line, True)
-    return _finished(True, checkpoint.line, path=path, rows=checkpoint.rows)
+    return finished(True, checkpoint.line, path=path, rows=checkpoint.rows)
 
 
 # --- on the primary --------------------------------------------------------------------------------------------------
@@ -235,16 +265,22 @@ class StagingRequest:
 
     def require_snapshot(self) -> TableSnapshot:
         if self.snapshot is None:
-            raise HaError(
-                "recover_copy_gone",
-                "there is no restored copy to take the table from",
-                next_step="Give a recovery target: mysql_ha_restore_before, mysql_ha_restore_until or"
-                " mysql_ha_restore_through.",
-            )
+            raise no_copy_error()
         return self.snapshot
 
 
-def parse_snapshot(definition: Optional[Mapping[str, Any]]) -> Optional[TableSnapshot]:
+def no_copy_error() -> HaError:
+    return HaError(
+        "recover_copy_gone",
+        "there is no restored copy on the backup host to recover from",
+        next_step="Give a recovery target: mysql_ha_restore_before, mysql_ha_restore_until or"
+        " mysql_ha_restore_through.",
+    )
+
+
+def parse_snapshot(
+    definition: Optional[Mapping[str, Any]], parse: Callable[[Mapping[str, Any]], Snapshot]
+) -> Optional[Snapshot]:
     """Parse the module option ``definition``.
 
     :raises HaError: ``recover_definition_unreadable``.
@@ -252,11 +288,11 @@ def parse_snapshot(definition: Optional[Mapping[str, Any]]) -> Optional[TableSna
     if not definition:
         return None
     try:
-        return TableSnapshot.from_dict(definition)
+        return parse(definition)
     except (KeyError, TypeError, ValueError) as error:
         raise HaError(
             "recover_definition_unreadable",
-            f"the option definition is not a valid table definition: {error}",
+            f"the option definition is not a valid definition: {error}",
             next_step="Pass the definition that mysql_restored_rows returns with state described.",
         ) from error
 
@@ -267,20 +303,20 @@ def create_staging(request: StagingRequest, host: str, password: str) -> Report:
     with request.primary() as primary:
         existing = primary.names()
         if request.check_only:
-            return _finished(not {snapshot.staging.restored, snapshot.staging.before} & {*existing}, account="")
+            return finished(not {snapshot.staging.restored, snapshot.staging.before} & {*existing}, account="")
         user = primary.create_staging_table(snapshot, host, password)
-    return _finished(bool(user), account=user)
+    return finished(bool(user), account=user)
 
 
 def abort_transfer(request: StagingRequest) -> Report:
     """Drop an incomplete staging table and its account. If this server is no longer the primary, the next run does."""
     try:
         with request.primary() as primary:
-            return _finished(not request.check_only and primary.abort())
+            return finished(not request.check_only and primary.abort())
     except HaError as error:
         if error.code != "recover_not_primary":
             raise
-        return _finished(False)
+        return finished(False)
 
 
 def complete_and_compare(request: StagingRequest, rows: int, pausing: Pausing) -> Report:
@@ -295,7 +331,7 @@ def complete_and_compare(request: StagingRequest, rows: int, pausing: Pausing) -
             changed = primary.complete(request.snapshot, rows)
         staging = primary.find_restore(request.snapshot)
         if staging.restored not in primary.names() and (staging.before in primary.names() or request.check_only):
-            return _finished(changed, restored="", summary=_swap_status(primary, staging, request.check_only))
+            return finished(changed, restored="", summary=_swap_status(primary, staging, request.check_only))
         return _compare(request, primary, staging, checkpoint, paused, changed)
 
 
@@ -317,7 +353,7 @@ def _compare(
     merged: Optional[int] = None,
 ) -> Report:
     """Compare the two tables and build the summary. ``merged``: rows inserted by a preceding merge."""
-    restored, live = primary.require_facts(staging.restored), primary.facts(request.table.table)
+    restored, live = primary.require_facts(staging.restored), primary.facts(primary.table.table)
     Comparison(primary.session, live, restored, statement=request.statement).resume(checkpoint, paused)
     if not checkpoint.done:
         return _paused(checkpoint, checkpoint.line, changed, **({} if merged is None else {"merged": merged}))
@@ -335,21 +371,22 @@ def _compare(
     lines = (
         []
         if merged is None
-        else summary.format_merge(request.table, merged, checkpoint.only_restored, live.children if live else ())
+        else summary.format_merge(primary.table, merged, checkpoint.only_restored, live.children if live else ())
     )
-    lines += summary.format_comparison(request.table, staging, moment, checkpoint, live=live is not None)
-    lines += summary.format_garbled(restored.definition)
+    lines += summary.format_comparison(primary.table, staging, moment, checkpoint, live=live is not None)
+    if request.snapshot is not None:
+        lines += summary.format_inexact(restored.definition, request.snapshot.definition)
     if live is not None and request.snapshot is not None:
         lines += summary.format_dropped_objects(policy.dropped_objects(live, request.snapshot))
     numbers = {
         name: getattr(checkpoint, name) for name in ("restored", "live", "only_restored", "only_live", "different")
     }
-    return _finished(
+    return finished(
         changed,
         restored=staging.restored,
         rows={**numbers, "examples": checkpoint.examples},
         against={action: [reason.as_result() for reason in reasons] for action, reasons in against.items()},
-        summary=[*lines, *summary.next_steps(request.table, staging, checkpoint, against, live=live is not None)],
+        summary=[*lines, *summary.next_steps(primary.table, staging, checkpoint, against, live=live is not None)],
     )
 
 
@@ -367,11 +404,11 @@ def swap_tables(request: StagingRequest) -> Report:
         swap = Swap(primary, staging, request.snapshot)
         changed = swap.run(dry=request.check_only)
         aside = staging.before in primary.names()
-        others = [] if changed else summary.format_other_restores(request.table, primary.restored())
+        others = [] if changed else summary.format_other_restores(primary.table, primary.restored())
     if others and not aside:
-        return _finished(False, summary=["Nothing was swapped.", *others])
-    lines = summary.format_swap(request.table, staging, swap.renamed, changed=changed, aside=aside)
-    return _finished(changed, summary=[*lines, *others])
+        return finished(False, summary=["Nothing was swapped.", *others])
+    lines = summary.format_swap(primary.table, staging, swap.renamed, changed=changed, aside=aside)
+    return finished(changed, summary=[*lines, *others])
 
 
 def merge_rows(request: StagingRequest, pausing: Pausing) -> Report:
@@ -379,7 +416,7 @@ def merge_rows(request: StagingRequest, pausing: Pausing) -> Report:
     paused, saved = pausing.begin(), pausing.under_way or {}
     with request.primary() as primary:
         staging = primary.find_restore(request.snapshot)
-        live, restored = primary.facts(request.table.table), primary.require_facts(staging.restored)
+        live, restored = primary.facts(primary.table.table), primary.require_facts(staging.restored)
         if "merged" in saved:
             number, found = int(saved["merged"]), load_checkpoint(CompareCheckpoint, saved)
         else:
@@ -393,9 +430,7 @@ def merge_rows(request: StagingRequest, pausing: Pausing) -> Report:
             if request.check_only:
                 missing = CompareCheckpoint()
                 Comparison(primary.session, live, restored, statement=request.statement).resume(missing, lambda: False)
-                return _finished(
-                    missing.only_restored > 0, summary=[f"{missing.only_restored} rows would be inserted."]
-                )
+                return finished(missing.only_restored > 0, summary=[f"{missing.only_restored} rows would be inserted."])
             checkpoint = load_checkpoint(MergeCheckpoint, saved)
             Merge(primary, live, restored).resume(checkpoint, paused)
             if not checkpoint.done:
@@ -408,8 +443,8 @@ def drop_restored_table(request: StagingRequest) -> Report:
     """Drop the restored table. The live table, and a previous table kept by a swap, are not dropped."""
     with request.primary() as primary:
         if request.check_only:
-            return _finished(bool(names.marks(request.table.table, primary.names(), names.RESTORED)), summary=[])
+            return finished(bool(names.marks(primary.table.table, primary.names(), names.RESTORED)), summary=[])
         changed = primary.discard(request.snapshot)
-        name = f"{request.table.schema}.{request.table.table}"
-        others = summary.format_other_restores(request.table, primary.restored())
-        return _finished(changed, summary=others or [f"There is no restored table for {name} on the primary."])
+        name = f"{primary.table.schema}.{primary.table.table}"
+        others = summary.format_other_restores(primary.table, primary.restored())
+        return finished(changed, summary=others or [f"There is no restored table for {name} on the primary."])

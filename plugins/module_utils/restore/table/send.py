@@ -13,11 +13,11 @@ from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...consistency.tables import layout
 from ...errors import HaError
-from ...rows.lookup import Range, Statement
+from ...rows.lookup import Range, Statement, within
 from ...server.session import Session, StatementFailed
-from . import statements
+from . import json_values, statements
 from .checkpoints import SendCheckpoint
-from .pages import PAGE_LIMITS, PageLimits, RowReader
+from .pages import PAGE_LIMITS, PageLimits, RowReader, table_sql, with_values
 from .replica_throttle import ReplicaThrottle
 
 KEEP_UP_EVERY = 16 << 20
@@ -48,7 +48,7 @@ def send(
         raise _inexact(f"the definition of {staging} does not match the restored table")
     texts = RowReader(copy, table, bounds, statement=statement)
     packet = int(primary.one("SELECT @@SESSION.max_allowed_packet AS bytes", within=statement)["bytes"])
-    since = 0
+    since, typed_json = 0, False
     try:
         for page, rows in texts.pages(checkpoint.after):
             if rows:
@@ -57,13 +57,15 @@ def send(
                 if length >= packet:
                     raise _too_large(table, length, packet)
                 primary.execute(sql, within=statement, secret=True)
+                typed_json = typed_json or json_values.MARKER in sql
                 checkpoint.rows, checkpoint.size, since = (
                     checkpoint.rows + len(rows),
                     checkpoint.size + length,
                     since + length,
                 )
             if table.key:
-                _compare(copy, table, primary, staging, page.range, statement)
+                _compare(copy, table, primary, staging, page.range, statement, typed_json=typed_json)
+                typed_json = False
             if since >= KEEP_UP_EVERY:
                 followers.keep_up(primary)
                 since = 0
@@ -71,9 +73,7 @@ def send(
             if table.key and checkpoint.after is not None and paused():
                 return
         if not table.key:
-            _check_equal(
-                copy, table.multiset(), primary, staging.multiset(), _with_likely_cause(f"{staging}", table), statement
-            )
+            _compare(copy, table, primary, staging, Range(None, None), statement, typed_json=typed_json)
         followers.keep_up(primary)
     except StatementFailed as error:
         if error.evidence.get("member") != primary.name:
@@ -82,23 +82,23 @@ def send(
     checkpoint.done = True
 
 
-def _compare(copy: Session, table: Table, primary: Session, staging: Table, range_: Range, statement: float) -> None:
-    what = _with_likely_cause(f"a part of {staging}", table)
-    _check_equal(copy, table.aggregate(range_), primary, staging.aggregate(range_), what, statement)
-
-
-def _with_likely_cause(what: str, table: Table) -> str:
-    """Append the likely cause of a mismatch to a description."""
-    if any(column.data_type == "json" for column in table.layout.columns):
-        return f"{what} (in JSON, a DECIMAL such as 1.50 becomes the DOUBLE 1.5, in an export as well)"
-    return what
-
-
-def _check_equal(
-    copy: Session, one: Statement, primary: Session, other: Statement, what: str, statement: float
+def _compare(
+    copy: Session, table: Table, primary: Session, staging: Table, range_: Range, statement: float, *, typed_json: bool
 ) -> None:
-    if copy.one(*one, within=statement) != primary.one(*other, within=statement):
-        raise _inexact(f"{what} differs from the restored copy after the transfer")
+    """Verify a range of rows. ``typed_json``: some JSON values in it have types that their text does not show."""
+    ours, theirs = (_checksums(each, range_, typed_json) for each in (table, staging))
+    for one, other in zip(ours, theirs):
+        if copy.one(*one, within=statement) != primary.one(*other, within=statement):
+            raise _inexact(f"{staging} differs from the restored copy after the transfer")
+
+
+def _checksums(table: Table, range_: Range, typed_json: bool) -> list[Statement]:
+    found = [table.aggregate(range_) if table.key else table.multiset()]
+    if typed_json and any(column.data_type == "json" for column in table.columns):
+        condition, values = within(table.layout, range_)
+        select = f"SELECT {json_values.checksum(table.columns)} AS total"
+        found.append(with_values(f"{select} FROM {table_sql(table.named)} WHERE {condition}", values))
+    return found
 
 
 def _inexact(what: str) -> HaError:

@@ -3,96 +3,34 @@
 
 from __future__ import annotations
 
-import os
 from typing import Optional, Sequence
 
 from ...binlog.statement_names import TableName
 from ...errors import HaError
-from ...rows import session_settings
-from ...server import schema
-from ...server.session import Login, Session, StatementFailed
-from ...units import format_size
+from ...server.session import Login
 from . import account, facts, names
 from .definition import Facts, TableSnapshot, identifier, quote_table
 from .names import StagingNames
+from .primary import PrimaryConnection
 
-_SPACE_FACTOR = 2.5
-"""Disk space needed, as a multiple of the table's size in the copy: rows go to both the table and the binlog."""
 _TABLES = (
     "SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_TYPE = 'BASE TABLE'"
     " AND LEFT(TABLE_NAME, %s) = %s"
 )
 _SCHEMA = "SELECT COUNT(*) AS number FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s"
-_KEYLESS = (
-    "SELECT VARIABLE_NAME AS name FROM performance_schema.session_variables"
-    " WHERE VARIABLE_NAME IN ('sql_require_primary_key', 'sql_generate_invisible_primary_key')"
-)
-_LOCK_WAIT_TIMEOUT = 1205
-_COUNT_TIMEOUT = 3600
-"""Timeout in seconds for counting a table's rows."""
 
 
-class Primary:
-    """A connection to the local server, which must be the primary. Use it as a context manager."""
+class Primary(PrimaryConnection):
+    """The primary, for the recovery of one table. ``table``: its name as the server stores it."""
 
     def __init__(self, login: Login, table: TableName, *, within: float) -> None:
-        """Connect, and check that this server is the writable primary.
-
-        :raises HaError: ``recover_not_primary``.
-        """
-        self.login = login
-        self.table = table
-        self.within = within
-        self.session = Session.connect("this server", "localhost", 0, login, within=within)
-        try:
-            session_settings.prepare(self.session, statement=within)
-            self.term = self._term()
-        except HaError:
-            self.session.close()
-            raise
-
-    def __enter__(self) -> Primary:
-        return self
-
-    def __exit__(self, *_error: object) -> None:
-        self.session.close()
-
-    def _term(self) -> int:
-        read_only = int(self.session.one("SELECT @@GLOBAL.read_only AS it", within=self.within)["it"])
-        try:
-            own = self.session.one(schema.SELECT_OWN_TERM, within=self.within)
-        except StatementFailed as error:
-            if error.errno not in schema.MISSING_TABLE_ERRORS:
-                raise
-            own = {}
-        if not own or read_only:
-            raise HaError(
-                "recover_not_primary",
-                "the membership record does not name this server as primary" if not own else "this server is read-only",
-                evidence={"read_only": bool(read_only)},
-                next_step="Run the playbook again; it looks up the current primary. The status playbook also shows it.",
-            )
-        return int(own["term"])
-
-    def execute(self, sql: str) -> None:
-        """Execute a statement.
-
-        :raises HaError: ``recover_table_in_use``: the lock wait timed out.
-        """
-        try:
-            self.session.execute(sql, within=self.within)
-        except StatementFailed as error:
-            if error.errno != _LOCK_WAIT_TIMEOUT:
-                raise
-            raise HaError(
-                "recover_table_in_use",
-                f"timed out waiting for a lock that another session holds on {self.table.schema}.{self.table.table}",
-                next_step="Find the session with SELECT * FROM sys.schema_table_lock_waits. Then run it again.",
-            ) from error
+        super().__init__(login, f"{table.schema}.{table.table}", within=within)
+        self._spelling = table.table
+        self.table = facts.stored_name(self.session, table, within=within)
 
     def facts(self, name: str) -> Optional[Facts]:
         """Return the facts of a table in the same schema; None if it does not exist."""
-        return facts.read(self.session, TableName(self.table.schema, name), within=self.within)
+        return self.read(TableName(self.table.schema, name))
 
     def require_facts(self, name: str) -> Facts:
         """Return the facts of a table that must exist.
@@ -123,12 +61,11 @@ class Primary:
         self._precheck(snapshot)
         self.abort()
         live = self.facts(self.table.table)
-        for row in self.session.query(_KEYLESS, within=self.within):
-            self.execute(f"SET SESSION {row['name']} = OFF")
+        self.accept_old_definitions()
         encrypted = live is not None and live.definition.encrypted
         self.execute(snapshot.definition.create(staging, staging.arriving, encrypted=encrypted))
         into = TableName(self.table.schema, staging.arriving)
-        return account.create_account(self.session, self.table, into, host, password, within=self.within)
+        return account.create_account(self.session, self.table, [into], host, password, within=self.within)
 
     def _precheck(self, snapshot: TableSnapshot) -> None:
         if snapshot.engine != "InnoDB":
@@ -142,19 +79,10 @@ class Primary:
             raise HaError(
                 "recover_schema_gone",
                 f"the schema {snapshot.schema} no longer exists",
-                next_step=f"Run CREATE DATABASE {identifier(snapshot.schema)} on the primary, then run it again.",
+                next_step=f"Recover all of it with the playbook recover_schema. For this table alone, run CREATE"
+                f" DATABASE {identifier(snapshot.schema)} on the primary, then run it again.",
             )
-        datadir = str(self.session.one("SELECT @@GLOBAL.datadir AS place", within=self.within)["place"])
-        stats = os.statvfs(datadir)
-        free, needed = stats.f_bavail * stats.f_frsize, int(snapshot.size * _SPACE_FACTOR)
-        if free < needed:
-            raise HaError(
-                "disk_space_short",
-                f"not enough disk space in the primary's data directory: {format_size(free)} free,"
-                f" {format_size(needed)} needed",
-                evidence={"free": free, "needed": needed},
-                next_step="Free disk space on the primary and the replicas, or export the table.",
-            )
+        self.require_space(snapshot.size)
 
     def complete(self, snapshot: TableSnapshot, rows: int) -> bool:
         """Verify the row count, rename the staging table to its ``__restored_`` name and drop the account.
@@ -166,10 +94,7 @@ class Primary:
         if staging.arriving not in existing:
             return False
         arriving = TableName(self.table.schema, staging.arriving)
-        count = (
-            f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {quote_table(arriving)}"
-        )
-        number = int(self.session.one(count, within=float(_COUNT_TIMEOUT))["number"])
+        number = self.count_rows(arriving)
         if number != rows:
             raise HaError(
                 "recover_incomplete",
@@ -211,18 +136,19 @@ class Primary:
         return StagingNames(self.table.table, marks[0])
 
     def discard(self, snapshot: Optional[TableSnapshot]) -> bool:
-        """Drop the restored table, and return whether it existed. A former live table kept by a swap is not dropped."""
+        """Drop the restored table and any incomplete one, but no former live table. Return whether there was one."""
+        aborted = self.abort()
         left = [self.find_restore(snapshot).restored] if snapshot is not None else self._of_kind(names.RESTORED)
         existing = self.names()
         self._drop([name for name in left if name in existing])
-        return bool(set(left) & set(existing))
+        return aborted or bool(set(left) & set(existing))
 
     def restored(self) -> list[str]:
         """Return the names of all restored versions of this table."""
         return self._of_kind(names.RESTORED)
 
     def _of_kind(self, kind: str) -> list[str]:
-        marks = names.marks(self.table.table, self.names(), kind)
+        marks = names.marks(self.table.table, self.names(), kind, spelling=self._spelling)
         restores = (StagingNames(self.table.table, mark) for mark in marks)
         return [each.arriving if kind == names.ARRIVING else each.restored for each in restores]
 

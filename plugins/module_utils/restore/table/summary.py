@@ -3,13 +3,13 @@
 
 from __future__ import annotations
 
-import shlex
 from typing import Mapping, Sequence
 
 from ...binlog.statement_names import TableName
 from ...refusal import Reason
+from ..object_names import argument
 from .checkpoints import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, CompareCheckpoint
-from .definition import Definition, quote_table
+from .definition import Definition, differences, quote_table
 from .names import StagingNames
 from .policy import MERGE, SWAP
 
@@ -65,8 +65,8 @@ def next_steps(
     }
     if not live:
         offers[SWAP] = f"renames the restored table to {named.schema}.{named.table}"
-    table = shlex.quote(f"mysql_ha_restore_table={named.schema}.{named.table}")
-    lines = [f"Next step: run the same playbook with -e {table} and one of:"]
+    table = argument("mysql_ha_restore_table", [named])
+    lines = [f"Next step: run the same playbook with {table} and one of:"]
     for action, effect in offers.items():
         if not against.get(action) and (action != MERGE or found.only_restored):
             lines.append(f"  -e mysql_ha_recover_action={action:<7}  {effect}")
@@ -86,12 +86,13 @@ def format_dropped_objects(what: Sequence[str]) -> list[str]:
     ]
 
 
-def format_garbled(definition: Definition) -> list[str]:
-    """Warn about expressions in which SHOW CREATE TABLE may have replaced a 4-byte character with ``????``."""
+def format_inexact(staged: Definition, original: Definition) -> list[str]:
+    """Warn if the server did not recreate the definition exactly, or the staging table was altered."""
+    found = differences(staged, original, ("primary", "copy"))
+    if not found:
+        return []
     return [
-        f"Before a swap, check {part.name or 'a key'}: its ???? may have been an emoji, which MySQL does not show."
-        for part in definition.parts
-        if "????" in part.text
+        f"Before a swap, check {quote_table(staged.named)}, which differs from the restored copy: {'; '.join(found)}"
     ]
 
 

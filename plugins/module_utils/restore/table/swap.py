@@ -7,18 +7,15 @@ table first. A swap interrupted before the RENAME TABLE starts over; after it, o
 
 from __future__ import annotations
 
-import re
 from typing import Optional
 
 from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...refusal import Refusal
 from . import orphans, policy
-from .definition import CHECK, Definition, Facts, ForeignKey, TableSnapshot, identifier, quote_table
+from .definition import Definition, Facts, ForeignKey, TableSnapshot, quote_table
 from .names import StagingNames
 from .staging_table import Primary, no_restored_table_error
-
-_COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
 
 
 class Swap:
@@ -70,19 +67,19 @@ class Swap:
     def _swap(self, live: Optional[Facts], restored: Facts, keys: tuple[ForeignKey, ...]) -> None:
         self._copy_triggers(live, restored)
         self._name_checks(live)
-        self._drop_foreign_keys(restored)
-        self._add_foreign_keys(live, keys)
+        self._primary.drop_foreign_keys(restored)
+        self._add_foreign_keys(live, restored, keys)
         try:
             late = orphans.count(self._primary, restored, keys)
             if any(late.values()):
                 raise Refusal(policy.swap_refusals(None, restored, late)).as_error()
-            self._exchange(live)
+            self._exchange(live, restored)
         except HaError:
             # Left on the staging table, the foreign keys would block changes to the parent tables.
             if self._primary.session.usable:
                 left = self._primary.facts(self._staging.restored)
                 if left is not None:
-                    self._drop_foreign_keys(left)
+                    self._primary.drop_foreign_keys(left)
             raise
         self._release_previous_table()
 
@@ -100,9 +97,7 @@ class Swap:
         definition = self._definition(live)
         if definition is None:
             return
-        for part in definition.parts:
-            if part.kind == CHECK and not definition.is_generated(part.name):
-                self.renamed.append(f"{part.name} is now {self._staging.unique_name(part.name)}")
+        self.renamed += [f"{name} is now {self._staging.unique_name(name)}" for name in definition.named_checks]
 
     def _definition(self, live: Optional[Facts]) -> Optional[Definition]:
         """Return the definition to match: the live table's, or the copy's if the live table was dropped."""
@@ -117,47 +112,24 @@ class Swap:
         triggers_to_create = (
             live.triggers if live is not None else self._snapshot.triggers if self._snapshot is not None else ()
         )
-        if not triggers_to_create:
-            return
-        query = "SELECT @@SESSION.sql_mode AS sql_mode, @@SESSION.collation_connection AS collation"
-        before = primary.session.one(query, within=primary.within)
         for trigger in triggers_to_create:
-            self._set_session_context(trigger.sql_mode, trigger.collation)
-            primary.execute(trigger.create(restored.named, self._new_name(trigger.name, live)))
-        self._set_session_context(str(before["sql_mode"]), str(before["collation"]))
+            primary.create_trigger(trigger, restored.named, self._new_name(trigger.name, live))
 
-    def _set_session_context(self, sql_mode: str, collation: str) -> None:
-        values = (sql_mode, collation)
-        self._primary.session.execute(
-            "SET SESSION sql_mode = %s, SESSION collation_connection = %s", values, within=self._primary.within
-        )
-
-    def _add_foreign_keys(self, live: Optional[Facts], keys: tuple[ForeignKey, ...]) -> None:
+    def _add_foreign_keys(self, live: Optional[Facts], staged: Facts, keys: tuple[ForeignKey, ...]) -> None:
         if not keys:
             return
-        restored, definition = self._named(self._staging.restored), self._definition(live)
+        restored, definition = staged.named, self._definition(live)
         added = []
         for key in keys:
             # A generated constraint name changes automatically when the table is renamed.
             generated = definition is not None and definition.is_generated(key.name)
-            name = "" if generated else f"CONSTRAINT {identifier(self._new_name(key.name, live))} "
-            parent = restored if key.parent == self._primary.table else key.parent
-            columns, others = (", ".join(map(identifier, each)) for each in (key.columns, key.parent_columns))
-            added.append(
-                f"ADD {name}FOREIGN KEY ({columns}) REFERENCES {quote_table(parent)} ({others}) {key.rest}".strip()
-            )
-        # With foreign_key_checks on, ALTER TABLE would copy the table, here and on every replica.
-        self._primary.execute("SET SESSION foreign_key_checks = 0")
-        self._primary.execute(f"ALTER TABLE {quote_table(restored)} {', '.join(added)}")
-        self._primary.execute("SET SESSION foreign_key_checks = 1")
-
-    def _drop_foreign_keys(self, table: Facts) -> None:
-        dropped = ", ".join(f"DROP FOREIGN KEY {identifier(key.name)}" for key in table.definition.foreign_keys)
-        if dropped:
-            self._primary.execute(f"ALTER TABLE {quote_table(table.named)} {dropped}")
+            name = "" if generated else self._new_name(key.name, live)
+            added.append(key.add(name, restored if key.parent == self._primary.table else key.parent))
+        self._primary.accept_old_definitions()
+        self._primary.alter_unchecked(staged.definition.alter(restored, ", ".join(added)))
 
     # --- the rename --------------------------------------------------------------------------------------------------
-    def _exchange(self, live: Optional[Facts]) -> None:
+    def _exchange(self, live: Optional[Facts], staged: Facts) -> None:
         restored, now = quote_table(self._named(self._staging.restored)), quote_table(self._primary.table)
         if live is None:
             self._primary.execute(f"RENAME TABLE {restored} TO {now}")
@@ -166,21 +138,18 @@ class Swap:
         self._primary.execute(f"LOCK TABLES {now} WRITE, {restored} WRITE")
         try:
             # Do not reuse AUTO_INCREMENT values that were assigned after the restore point.
-            counters = [self._counter(name) for name in (self._primary.table.table, self._staging.restored)]
+            counters = [
+                self._primary.next_auto_increment(each) for each in (live.named, self._named(self._staging.restored))
+            ]
             if counters[0] > counters[1]:
-                self._primary.execute(f"ALTER TABLE {restored} AUTO_INCREMENT = {counters[0]}")
+                self._primary.execute(staged.definition.alter(staged.named, f"AUTO_INCREMENT = {counters[0]}"))
             self._primary.execute(f"RENAME TABLE {now} TO {before}, {restored} TO {now}")
         finally:
             if self._primary.session.usable:
                 self._primary.execute("UNLOCK TABLES")
 
-    def _counter(self, name: str) -> int:
-        found = self._primary.facts(name)
-        match = _COUNTER.search(found.definition.tail) if found else None
-        return int(match[1]) if match else 0
-
     def _release_previous_table(self) -> None:
         """Drop the foreign keys of the previous table, so that it does not block changes to its parent tables."""
         before = self._primary.facts(self._staging.before)
         if before is not None:
-            self._drop_foreign_keys(before)
+            self._primary.drop_foreign_keys(before)
