@@ -49,7 +49,8 @@ def odd(pitr_cluster: Cluster) -> Cluster:  # noqa: F811
     if not shutil.which("mydumper"):
         pytest.skip("mydumper is not installed on this machine")
     lend_mydumper(pitr_cluster.host)
-    pitr_cluster.s1.sql(*ODD, *OTHER_CLIENTS)
+    # A replica's applier can fail on non-ASCII names from a latin1 client, so these exist only in dumps of s1.
+    pitr_cluster.s1.sql(*ODD, "SET sql_log_bin = 0", *OTHER_CLIENTS)
     pitr_cluster.s2.catches_up(pitr_cluster.s1)
     return pitr_cluster
 
