@@ -111,7 +111,8 @@ def everything(server: scratch.Server) -> dict[str, Any]:
         found[sql] = sorted(map(repr, server.sql(sql)))
     for table in ("dept", "emp", "other", QUOTED):
         shown = server.sql("SET character_set_results = binary", f"SHOW CREATE TABLE hr.{table}")[0]["Create Table"]
-        found[f"create {table}"] = re.sub(r"CHARACTER SET \w+ (?=COLLATE)", "", repr(shown))
+        # Equivalent spellings: ALTER TABLE converts a literal to the character set of the column it is compared with.
+        found[f"create {table}"] = re.sub(r"CHARACTER SET \w+ (?=COLLATE)|(?<=<> )_\w+", "", repr(shown))
     return found
 
 
