@@ -50,6 +50,10 @@
     - name: Measure the free disk space
       ansible.builtin.include_tasks: tasks/seed_free_space.yml
 
+    - name: Record the unit and the data directory
+      ansible.builtin.set_fact:
+        seed_server: {unit: "{{ __server_unit }}", datadir: "{{ __server_datadir }}"}
+
 - name: Create the new server's replication account on the existing servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | difference(lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}"
   gather_facts: true
@@ -69,6 +73,14 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
+    - name: Give new identities to survivors of a restored cluster
+      run_once: true
+      ansible.builtin.include_tasks: tasks/seed_new_identity.yml
+      vars:
+        seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') | intersect(lookup('lossless.mysql_ha.value', 'mysql_ha_expendable')) }}"
+        seed_members: "{{ query('lossless.mysql_ha.members') }}"
+      when: seed_new | length > 0 and not ansible_check_mode
+
     - name: Seed the new members
       run_once: true
       ansible.builtin.include_tasks: "tasks/seed_{{ lookup('lossless.mysql_ha.value', 'mysql_ha_seed') }}.yml"

@@ -110,6 +110,21 @@ argument_specs:
         description: absent removes the restored copy
         type: str
         choices: [present, absent]
+  restore_cluster:
+    short_description: Rebuild the cluster from its backups, or roll it back
+    options:
+      mysql_ha_restore_before:
+        description: Restore to just before this transaction (uuid:number)
+        type: str
+      mysql_ha_restore_until:
+        description: Or restore to this time (2026-12-23 14:00:00, UTC)
+        type: str
+      mysql_ha_restore_confirm:
+        description: The cluster's name, to overwrite its data
+        type: str
+      mysql_ha_restore_lost:
+        description: Hosts that are down, and are left out
+        type: str
   recover_table:
     short_description: Restore one table into a staging table on the primary
     options:

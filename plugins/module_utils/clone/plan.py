@@ -19,6 +19,7 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import Dialect, version_tuple
 from ..server.settings import data_omitting_drift
 from ..server.state import OFF, ON, Member, Observation, ServerState, TermRow
+from ..topology import lineage
 from ..topology.diagnose import errant, primary_of_record
 from ..units import format_size
 from . import progress as clone_progress
@@ -404,6 +405,7 @@ class _Planner:
 
     def _recipient_reasons(self) -> Iterator[Reason]:
         state, own, name = self.recipient, self.own, self.recipient.name
+        yield from lineage.check_not_retired(state, self.term)
         yield from self._plugin(name)
         if state.server_uuid == self.primary_uuid:
             yield _reason(

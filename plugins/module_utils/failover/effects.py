@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional, Sequence
 from ..errors import HaError, combine_errors, defect
 from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
-from ..server import applier, client_sessions, schema, xa
+from ..server import applier, client_sessions, scheduled_events, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
@@ -25,7 +25,7 @@ from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
 from ..server.locks import KEEP_EVERY, Locks
 from ..server.pool import in_parallel
-from ..server.session import Session, StatementFailed, identifier
+from ..server.session import Session, StatementFailed
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import lineage
 from ..topology.observe import Members
@@ -536,26 +536,4 @@ class LiveEffects:
 
         :returns: the enabled events, and a message for each that could not be enabled. That does not undo the failover.
         """
-        session = self._session(name)
-        rows = session.query(
-            "SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, DEFINER AS d FROM information_schema.EVENTS"
-            " WHERE STATUS IN ('REPLICA_SIDE_DISABLED', 'SLAVESIDE_DISABLED')",
-            within=self._deadline,
-        )
-        enabled, failures = [], []
-        for row in rows:
-            user, _at, host = str(row["d"]).rpartition("@")
-            event = f"{row['s']}.{row['e']}"
-            try:
-                session.execute(
-                    f"ALTER DEFINER = {identifier(user)}@{identifier(host)}"
-                    f" EVENT {identifier(str(row['s']))}.{identifier(str(row['e']))} ENABLE",
-                    within=self._deadline,
-                )
-            except StatementFailed as error:
-                if error.code != "sql_error":
-                    raise
-                failures.append(f"cannot enable event {event}: {error.message}")
-            else:
-                enabled.append(event)
-        return enabled, failures
+        return scheduled_events.enable(self._session(name), within=self._deadline)

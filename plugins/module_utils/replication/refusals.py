@@ -410,6 +410,10 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
 def check_replica(
     situation: Situation, desired: DesiredState, state: ServerState, primary: ServerState
 ) -> Iterator[Reason]:
+    retired = list(lineage.check_not_retired(state, situation.term))
+    if retired:
+        yield from retired
+        return
     if version_tuple(state.version)[:2] < version_tuple(primary.version)[:2]:
         yield _reason(
             "replica_older_than_primary",

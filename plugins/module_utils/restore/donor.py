@@ -8,6 +8,7 @@ membership record, is read-only and requires TLS.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import os
@@ -21,6 +22,8 @@ from ..backup import programs, repository_reader
 from ..backup.repository import Repository
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
+from ..server.session import ConnectFailed
+from ..server.state import LOGIN_FAILED
 from . import run
 from .donor_plan import newest_physical_backup, predict_donor
 from .instance import USER, RestoredCopy
@@ -30,6 +33,16 @@ from .target import Newest
 DONOR_MARKER = "lent.json"
 """Marker file in the copy's directory, written when the donor is ready to be cloned."""
 _CLONE = "Or clone a member (mysql_ha_seed=clone)."
+
+
+@dataclasses.dataclass(frozen=True)
+class Listener:
+    """The port on which a donor serves clones, and its TLS files."""
+
+    port: int
+    certificate: str
+    certificate_key: str
+    ca: str
 
 
 @dataclasses.dataclass(frozen=True)
@@ -90,7 +103,8 @@ def report(
     metadata = result.values["restored"]
     donor = {**prediction["donor"], "gtid_executed": metadata["gtid_executed"]}
     donor_info = {"backup": metadata["backup"], "moment": metadata["moment"], "donor": donor}
-    _serve_as_donor(request, copy, metadata["options"])
+    listener = Listener(request.port, request.certificate, request.certificate_key, request.ca)
+    serve(copy, metadata["options"], listener, request.program, request.timeouts)
     durable_file.replace(mark, json.dumps(donor_info), mode=0o600).close()
     return run.Report(True, {**donor_info, **_FINISHED})
 
@@ -122,7 +136,7 @@ def _precheck(request: Request, copy: RestoredCopy) -> None:
     :raises HaError: ``port_taken``, ``own_server_failed``, ``restore_place_unusable``.
     """
     if not copy.pid:
-        _check_port_free(request.port)
+        check_port_free(request.port)
     parent = os.path.dirname(request.into)
     try:
         for path in (request.certificate, request.certificate_key, request.ca):
@@ -146,7 +160,8 @@ def _precheck(request: Request, copy: RestoredCopy) -> None:
         shutil.rmtree(place, ignore_errors=True)
 
 
-def _check_port_free(port: int) -> None:
+def check_port_free(port: int) -> None:
+    """:raises HaError: ``port_taken``."""
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -161,27 +176,35 @@ def _check_port_free(port: int) -> None:
             ) from error
 
 
-def _serve_as_donor(request: Request, copy: RestoredCopy, options: Sequence[str]) -> None:
-    """Restart with TLS networking and the clone plugin. Drop the operator's account, so that no member inherits it."""
-    within = request.timeouts.statement
-    copy.stop(within=request.timeouts.start)
+def serve(copy: RestoredCopy, options: Sequence[str], listener: Listener, program: str, timeouts: run.Timeouts) -> None:
+    """Restart with TLS networking and the clone plugin. Drop the operator's account, so that no member inherits it.
+
+    Safe to repeat, also after a reboot.
+    """
+    within = timeouts.statement
     network_options = [
         "--skip-networking=OFF",
         "--skip-name-resolve",
         "--bind-address=*",
-        f"--port={request.port}",
+        f"--port={listener.port}",
         "--require-secure-transport=ON",
-        f"--ssl-ca={request.ca}",
-        f"--ssl-cert={request.certificate}",
-        f"--ssl-key={request.certificate_key}",
+        f"--ssl-ca={listener.ca}",
+        f"--ssl-cert={listener.certificate}",
+        f"--ssl-key={listener.certificate_key}",
         "--plugin-load-add=mysql_clone.so",
+        "--plugin-load-add=auth_socket.so",
+        "--loose-group-replication-start-on-boot=OFF",
     ]
-    program = programs.program_of("mysqld", request.program).path
-    copy.start(program, [*options, *network_options], within=request.timeouts.start)
-    session = copy.session(within=within)
+    if not copy.runs_with(network_options):
+        copy.stop(within=timeouts.start)
+        copy.start(programs.program_of("mysqld", program).path, [*options, *network_options], within=timeouts.start)
     try:
+        session = copy.session(within=within)
+    except ConnectFailed as error:
+        if error.kind == LOGIN_FAILED:
+            return
+        raise
+    with contextlib.closing(session):
         session.execute("SET GLOBAL super_read_only = OFF", within=within)
         session.execute(f"DROP USER {USER}@localhost", within=within)
         session.execute("SET GLOBAL super_read_only = ON", within=within)
-    finally:
-        session.close()

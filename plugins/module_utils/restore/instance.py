@@ -22,6 +22,7 @@ from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
 from ..server.session import ConnectFailed, Login, Session
+from ..server.state import LOGIN_FAILED
 
 USER = "lossless_restore"
 RESTORED, LOGIN, DATA = "restored.json", "login.cnf", "data"
@@ -144,11 +145,19 @@ class RestoredCopy:
     @property
     def pid(self) -> int:
         """Return the process ID of the copy's mysqld; 0 if it is not running."""
+        return self._pid_with(())
+
+    def runs_with(self, options: Sequence[str]) -> bool:
+        """Return whether the copy's mysqld is running, and was started with these options."""
+        return bool(self._pid_with(options))
+
+    def _pid_with(self, options: Sequence[str]) -> int:
+        wanted = {each.encode() for each in (f"--datadir={self.data}", *options)}
         try:
             with open(self._pid_file, encoding="utf-8") as file:
                 found = int(file.read())
             with open(f"/proc/{found}/cmdline", "rb") as file:
-                return found if f"--datadir={self.data}".encode() in file.read().split(b"\0") else 0
+                return found if wanted <= set(file.read().split(b"\0")) else 0
         except (OSError, ValueError):
             return 0
 
@@ -166,9 +175,13 @@ class RestoredCopy:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=early, stderr=early, check=False)
         deadline = time.monotonic() + within
         while done.returncode == 0:
-            with contextlib.suppress(ConnectFailed):
+            try:
                 self.session(within=5.0).close()
                 return
+            except ConnectFailed as error:
+                # A clone donor has no account for the operator.
+                if error.kind == LOGIN_FAILED:
+                    return
             if time.monotonic() > deadline:
                 break
             time.sleep(_POLL_INTERVAL)

@@ -11,10 +11,14 @@ without that transaction, the rest was never acknowledged and was not inherited.
 
 from __future__ import annotations
 
-from typing import Iterable
+from typing import Iterable, Iterator, Optional
 
 from ..gtid import EMPTY, GtidSet
+from ..refusal import Reason
 from ..server.state import ServerState, TermRow
+
+TERMS_PER_TIMELINE = 1_000_000
+"""A cluster restore starts a new range of terms and revisions, above those of every earlier timeline."""
 
 
 def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow]) -> GtidSet:
@@ -43,6 +47,29 @@ def ahead(received: GtidSet, primary: ServerState, promotions: Iterable[TermRow]
     """Return a replica's errant GTIDs. The primary's own transactions may reach a replica before they commit."""
     lacking = received - primary.executed
     return (lacking - lacking.of(primary.origins)) | abandoned(received, primary.executed, promotions)
+
+
+def check_not_retired(state: ServerState, term: Optional[TermRow]) -> Iterator[Reason]:
+    """Refuse a member of the cluster that a restore has replaced.
+
+    A clone would not help, because it keeps the server_uuid. As a primary, the server would then reuse the GTIDs of
+    discarded transactions, which are still in the backups.
+    """
+
+    def lists(row: TermRow) -> bool:
+        return any(each.server_uuid == state.server_uuid for each in row.members)
+
+    own = state.term
+    if own is None or term is None or lists(term) or not lists(own):
+        return
+    if own.term // TERMS_PER_TIMELINE < term.term // TERMS_PER_TIMELINE:
+        yield Reason(
+            "server_retired",
+            f"{state.name} is a member of the cluster as it was before it was restored",
+            {"member": state.name, "server_uuid": state.server_uuid, "term": own.term},
+            "To give it a new identity and replace its data, run the playbook lossless.mysql_ha.add_replica with"
+            f" -e mysql_ha_new={state.name} -e mysql_ha_expendable={state.name}.",
+        )
 
 
 def rejoin_command(name: str) -> str:

@@ -45,6 +45,8 @@
         - name: Create the accounts
           ansible.builtin.include_tasks: {file: accounts.yml, apply: {tags: [mysql_ha_accounts]}}
           tags: [mysql_ha_accounts]
+          # A cluster restore sets this: the clone that follows brings the accounts.
+          when: not server_awaits_clone | default(false)
 
         - name: Verify the deployment
           ansible.builtin.include_tasks: verify.yml

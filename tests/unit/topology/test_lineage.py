@@ -9,8 +9,8 @@ import json
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.lineage import abandoned
-from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import gtids, registered, uuid
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.lineage import abandoned, check_not_retired
+from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import bare, gtids, registered, uuid
 
 # Server 1 died after 1:100 with 1:101 unacknowledged; server 2 wrote 2:1-50; then server 1 went on with 1:101.
 HISTORY = (
@@ -49,3 +49,21 @@ def test_membership_record_stores_new_fields_in_keys_that_older_releases_ignore(
         {"out", "read_replica", "replication_delay", "never_promote"},
         {"out"},
     ]
+
+
+RESTORED = TermRow(1_000_001, 1_000_001, uuid(11), (registered(11), registered(12)), 1)
+BEFORE_RESTORE = TermRow(9, 4, uuid(1), (registered(1), registered(2)), 1)
+
+
+@pytest.mark.parametrize(
+    ("server", "current", "retired"),
+    [
+        (2, RESTORED, True),
+        (12, RESTORED, False),  # cloned by the restore, and yet to receive the new record
+        (13, RESTORED, False),  # seeded from a backup of the old timeline
+        (2, TermRow(20, 7, uuid(1), (registered(1),), 1), False),  # removed from a cluster that was never restored
+    ],
+)
+def test_only_a_member_of_the_replaced_cluster_is_retired(server: int, current: TermRow, retired: bool) -> None:
+    found = [each.code for each in check_not_retired(bare(server, term=BEFORE_RESTORE), current)]
+    assert found == (["server_retired"] if retired else [])

@@ -1,0 +1,54 @@
+---
+# On the host with the repository: plans the restore, and records its start. Changes no database host.
+# The backup host of another cluster is left as it is.
+- name: Install the software, and download the backups if they are only off-site
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.backup
+    tasks_from: prepare_restore
+  vars:
+    backup_restore_from_cluster: "{{ restore_source_cluster if restore_is_copy else '' }}"
+  when: inventory_hostname in restore_own_backup_hosts
+
+- name: Record where the repository is
+  ansible.builtin.set_fact:
+    restore_repository: >-
+      {{ backup_restore_from_directory | default('', true) or backup_directory | default('', true)
+         or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}
+    restore_key_file: "{{ backup_key_file | default('', true) }}"
+
+- name: Plan the restore
+  when: backup_restore_prepared | default(true)
+  block:
+    - name: Create the directory for restored copies
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: place
+      vars:
+        backup_copy: "{{ restore_into }}"
+
+    - name: Choose the backup, and check that the hosts may be overwritten
+      lossless.mysql_ha.mysql_restore_cluster:
+        state: planned
+        hosts: "{{ restore_inspections }}"
+        left_out: "{{ restore_left_out | default([]) }}"
+        confirm: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_confirm') }}"
+        again: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') }}"
+      become: true
+      become_user: lossless-mysql-backup
+      # This user's home directory is the backup repository, which only the services may write to.
+      vars: {ansible_remote_tmp: /tmp}
+      register: restore_planned
+
+    - name: Show the plan
+      ansible.builtin.debug:
+        msg: "{{ restore_planned.plan }}"
+      when: not ansible_check_mode
+
+- name: Issue the clone donor's certificate
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: certificate
+  vars:
+    server_certificate_directory: "{{ restore_into }}.tls"
+    server_certificate_group: lossless-mysql-backup
+  when: not ansible_check_mode and restore_seeds

@@ -1,0 +1,30 @@
+---
+# On the database hosts: the first primary writes the first transactions of the new timeline.
+- name: Begin the new term
+  vars:
+    restore_timeline: >-
+      {{ restore_own_backup_hosts | map('extract', hostvars) | selectattr('restore_branched.timeline', 'defined')
+         | map(attribute='restore_branched.timeline') | max | default(1) }}
+    restore_branched_checkpoint: "{{ restore_checkpoint | combine({'timeline': restore_timeline}) }}"
+  block:
+    - name: Write the first membership record
+      lossless.mysql_ha.mysql_restore_member:
+        state: registered
+        checkpoint: "{{ restore_branched_checkpoint }}"
+        members: "{{ query('lossless.mysql_ha.members') }}"
+        acknowledgements: "{{ server_wait_for_replica_count }}"
+        acknowledgement: "{{ server_acknowledgement }}"
+        innodb_cluster: "{{ restore_is_group }}"
+      vars:
+        ansible_python_interpreter: "{{ server_python }}"
+      when: inventory_hostname == restore_checkpoint.primary
+
+    - name: Record that the term has begun
+      lossless.mysql_ha.mysql_restore_cluster:
+        state: registered
+        checkpoint: "{{ restore_branched_checkpoint }}"
+      run_once: true
+      delegate_to: "{{ restore_source }}"
+      become: true
+      become_user: lossless-mysql-backup
+      vars: {ansible_remote_tmp: /tmp}

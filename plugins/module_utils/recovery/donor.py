@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Turn a restored copy into the clone donor of a new cluster.
+
+The copy has the accounts, events and metadata of the recovery target. Before any member clones it, it gets the
+inventory's accounts, and loses whatever would let an old server in or start something by itself. The copy has no
+binlog; the first primary logs these changes again (``new_server.register``, ``accounts.NOT_LOGGED_YET``).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from typing import Any, Iterator, Mapping, Optional, Sequence
+
+from ..backup.manifest import SETTINGS
+from ..clone.facts import read_clone_facts
+from ..errors import HaError
+from ..group import metadata
+from ..group.state import RECOVERY_PREFIX
+from ..restore.instance import RestoredCopy
+from ..server import accounts, scheduled_events, schema
+from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed, identifier
+from ..server.state import TermRow
+from .local_host import read_peers
+
+_WITHIN = 60.0
+_PROBE = "lossless_password_probe"
+_DEFAULT_USERS = frozenset(
+    {f"lossless_{duty}" for duty in accounts.DUTIES} | {"mysql_router_lossless", _PROBE},
+)
+_DEFAULT_PREFIXES = ("lossless_repl_", RECOVERY_PREFIX)
+_ACCOUNTS = """SELECT User AS user, Host AS host, plugin AS plugin, HEX(authentication_string) AS hash,
+    password_lifetime AS lifetime FROM mysql.user"""
+
+
+@dataclasses.dataclass(frozen=True)
+class Accounts:
+    """The collection's accounts in the inventory. ``passwords``: by duty; ``prefix``: of the replication accounts."""
+
+    wanted: Sequence[accounts.Account]
+    passwords: Mapping[str, str] = dataclasses.field(repr=False)
+    prefix: str = ""
+
+    def is_ours(self, user: str) -> bool:
+        """Return whether the collection creates accounts of this name, in this inventory or by default."""
+        numbered = any(
+            user.startswith(each) and user[len(each) :].isdigit() for each in (self.prefix, *_DEFAULT_PREFIXES)
+        )
+        return numbered or user in _DEFAULT_USERS or any(each.user == user for each in self.wanted)
+
+
+def read_source(copy: RestoredCopy) -> dict[str, Any]:
+    """Read what a member needs in order to clone the copy, and the members that the restored cluster had."""
+    with contextlib.closing(copy.session(within=_WITHIN)) as session:
+        facts = read_clone_facts(session, "", within=_WITHIN)
+        return {
+            "version": session.version,
+            "variables": {name: value for name, value in facts.variables.items() if name in SETTINGS},
+            "bytes": facts.data,
+            "peers": read_peers(session, _term(session)),
+        }
+
+
+def _term(session: Session) -> Optional[TermRow]:
+    try:
+        row = session.one(schema.SELECT_TERM, within=_WITHIN)
+    except StatementFailed as error:
+        if error.errno not in schema.MISSING_TABLE_ERRORS:
+            raise
+        return None
+    return schema.term_from_row(row) if row else None
+
+
+def prepare(copy: RestoredCopy, inventory: Accounts, *, is_copy: bool) -> dict[str, Any]:
+    """Prepare the running copy for cloning. Safe to repeat.
+
+    :param is_copy: it becomes another cluster.
+    :returns: ``obsolete_accounts``, which are locked here and dropped by the first primary, and ``warnings``.
+    :raises HaError: ``password_reused``.
+    """
+    with contextlib.closing(copy.session(within=_WITHIN)) as session:
+        session.execute("SET GLOBAL super_read_only = OFF", within=_WITHIN)
+        existing = [row for row in session.query(_ACCOUNTS, within=_WITHIN) if inventory.is_ours(str(row["user"]))]
+        if is_copy:
+            _refuse_reused_passwords(session, copy, existing, inventory)
+        obsolete = _replace_accounts(session, existing, inventory)
+        _admit_host_root(session)
+        metadata.drop(session, within=_WITHIN)
+        change_events = scheduled_events.disable if is_copy else scheduled_events.disable_on_replica
+        _changed, warnings = change_events(session, within=_WITHIN)
+        if is_copy:
+            warnings += _disconnect_remote_tables(session)
+    return {"obsolete_accounts": obsolete, "warnings": warnings}
+
+
+def _name(row: Mapping[str, Any]) -> str:
+    return f"{identifier(str(row['user']))}@{identifier(str(row['host']))}"
+
+
+def _replace_accounts(session: Session, existing: Sequence[Mapping[str, Any]], inventory: Accounts) -> list[str]:
+    """Create the inventory's accounts anew, and lock the collection's other accounts. Return the latter."""
+    wanted = {each.sql_name for each in inventory.wanted}
+    obsolete = sorted(set(map(_name, existing)) - wanted)
+    for name in obsolete:
+        session.execute(f"ALTER USER IF EXISTS {name} ACCOUNT LOCK", within=_WITHIN)
+    for account in inventory.wanted:
+        session.execute(f"DROP USER IF EXISTS {account.sql_name}", within=_WITHIN)
+        password = inventory.passwords[account.duty]
+        accounts.ensure(session, account, password, set_password=True, dry=False, within=_WITHIN, log_later=True)
+    return obsolete
+
+
+def _admit_host_root(session: Session) -> None:
+    """Let the root user of a member's host log in, and no one else without a password."""
+    account = f"{LOCAL_USER}@localhost"
+    how = "IDENTIFIED WITH auth_socket AS 'root' PASSWORD EXPIRE NEVER"
+    session.execute(f"CREATE USER IF NOT EXISTS {account} {how}", within=_WITHIN)
+    session.execute(f"GRANT ALL ON *.* TO {account} WITH GRANT OPTION", within=_WITHIN)
+    # A dump is loaded into a new server, whose root account has no password.
+    if session.query(
+        "SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string = ''"
+        " AND plugin <> 'auth_socket'",
+        within=_WITHIN,
+    ):
+        session.execute("ALTER USER root@localhost IDENTIFIED WITH auth_socket", within=_WITHIN)
+
+
+def _refuse_reused_passwords(
+    session: Session, copy: RestoredCopy, existing: Sequence[Mapping[str, Any]], inventory: Accounts
+) -> None:
+    """Refuse an inventory whose passwords would admit the copy's services to the original cluster."""
+    # The marked accounts are the inventory's own, from an interrupted run.
+    original = [row for row in existing if row["hash"] and row["lifetime"] != accounts.NOT_LOGGED_YET]
+    passwords = {each.duty: inventory.passwords[each.duty] for each in inventory.wanted}
+    reused = sorted({duty for row in original for duty in _matching_duties(session, copy, row, passwords)})
+    if reused:
+        variables = ", ".join(f"mysql_ha_{duty}_password" for duty in reused if duty != accounts.RECOVERY)
+        raise HaError(
+            "password_reused",
+            f"the copy would have passwords that the original cluster accepts: {variables}",
+            evidence={"duties": reused},
+            next_step="Give the copy's inventory its own passwords, and run the playbook again.",
+        )
+
+
+def _matching_duties(
+    session: Session, copy: RestoredCopy, row: Mapping[str, Any], passwords: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield the duties whose password matches an account's hash, by logging in to a local account with that hash."""
+    how = f"IDENTIFIED WITH {identifier(str(row['plugin']))} AS 0x{row['hash']}"
+    session.execute(f"DROP USER IF EXISTS {_PROBE}@localhost", within=_WITHIN)
+    session.execute(f"CREATE USER {_PROBE}@localhost {how}", within=_WITHIN, secret=True)
+    for duty, password in passwords.items():
+        with contextlib.suppress(ConnectFailed):
+            Session.connect(
+                _PROBE, "localhost", 0, Login(_PROBE, password, unix_socket=copy.socket), within=_WITHIN
+            ).close()
+            yield duty
+    session.execute(f"DROP USER {_PROBE}@localhost", within=_WITHIN)
+
+
+def _disconnect_remote_tables(session: Session) -> list[str]:
+    """Drop the FEDERATED server definitions, which hold addresses and passwords of other servers."""
+    names = [str(row["name"]) for row in session.query("SELECT Server_name AS name FROM mysql.servers", within=_WITHIN)]
+    for name in names:
+        session.execute(f"DROP SERVER IF EXISTS {identifier(name)}", within=_WITHIN)
+    return [f"the server definition {name} was dropped, so that the copy cannot connect to it" for name in names]

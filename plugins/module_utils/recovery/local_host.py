@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The database host on which a step of a cluster restore runs: its paths, and what it holds."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+from typing import Any, Iterator, Mapping, Optional
+
+from ..backup import programs
+from ..backup.manifest import SETTINGS
+from ..binlog import tail
+from ..binlog.archive import server_uuid
+from ..binlog.index import read_index
+from ..clone.facts import read_clone_facts
+from ..errors import HaError
+from ..group import metadata
+from ..gtid import EMPTY, GtidSet, union
+from ..server import option_files
+from ..server.read import read_state
+from ..server.session import Login, Session
+from ..server.state import TermRow
+from .model import HostState
+
+WITHIN = 30.0
+"""Timeout in seconds for one statement."""
+MARKER = "wiped_by.json"
+LOST_AND_FOUND = "lost+found"
+
+
+@dataclasses.dataclass(frozen=True)
+class LocalHost:
+    """A database host.
+
+    :param host: its address, and ``port`` its MySQL port, as the other members reach them.
+    :param option_file: the first option file that mysqld reads.
+    :param rejoin_config: the configuration that names the cluster that the host belongs to.
+    :param state_directory: where a restore keeps its marker and the progress of the clone.
+    """
+
+    name: str
+    host: str
+    port: int
+    datadir: str
+    socket: str
+    option_file: str
+    rejoin_config: str = "/etc/lossless-mysql-ha/rejoin.json"
+    state_directory: str = "/var/lib/lossless-mysql-ha/restore"
+
+    def connect(self) -> Session:
+        """:raises HaError: mysqld does not answer."""
+        return Session.connect(self.name, "localhost", 0, Login("root", unix_socket=self.socket), within=WITHIN)
+
+    @contextlib.contextmanager
+    def session(self) -> Iterator[Session]:
+        with contextlib.closing(self.connect()) as session:
+            yield session
+
+    @property
+    def options(self) -> dict[str, str]:
+        """Return the options of mysqld."""
+        pieces = option_files.read_with_includes(self.option_file, {})
+        return option_files.parse_option_file("\n".join(text for _path, text in pieces))
+
+    def log_index(self, option: str, default: str) -> str:
+        """Return the index file of the binlog (``log_bin``) or of the relay log (``relay_log``)."""
+        options = self.options
+        basename = os.path.splitext(options.get(option) or default)[0]
+        return os.path.join(self.datadir, options.get(f"{option}_index") or f"{basename}.index")
+
+    def log_files(self, option: str, default: str) -> list[str]:
+        """Return the existing files that this index lists, oldest first."""
+        try:
+            return list(filter(os.path.isfile, read_index(self.log_index(option, default), self.datadir)))
+        except HaError:
+            return []
+
+    @property
+    def entries(self) -> list[str]:
+        """Return the paths in the data directory."""
+        names = os.listdir(self.datadir) if os.path.isdir(self.datadir) else []
+        return [os.path.join(self.datadir, name) for name in names if name != LOST_AND_FOUND]
+
+
+def inspect(local: LocalHost) -> HostState:
+    """Read what the host holds, from mysqld if it answers and otherwise from its files. Changes nothing."""
+    state = HostState(
+        local.name,
+        local.host,
+        local.port,
+        cluster=_json_field(local.rejoin_config, "cluster"),
+        has_files=bool(local.entries),
+        server_uuid=server_uuid(local.datadir),
+        run_id=_json_field(os.path.join(local.state_directory, MARKER), "run_id"),
+        version=programs.program_of("mysqld", "").version,
+    )
+    if not state.has_files:
+        return state
+    try:
+        with local.session() as session:
+            return _with_server_state(state, session)
+    except HaError:
+        return dataclasses.replace(state, gtids=str(_last_logged(local)))
+
+
+def _with_server_state(state: HostState, session: Session) -> HostState:
+    server, facts = read_state(session, within=WITHIN), read_clone_facts(session, "", within=WITHIN)
+    term = server.term
+    named = term is not None and term.primary_uuid == server.server_uuid
+    return dataclasses.replace(
+        state,
+        running=True,
+        version=server.version,
+        gtids=str(server.received),
+        variables={name: value for name, value in facts.variables.items() if name in SETTINGS},
+        has_tables=bool(facts.user_tables),
+        writable=server.writable,
+        primary=bool(session.query(_GROUP_PRIMARY, within=WITHIN)) if server.in_group else named,
+        term=term.term if term else 0,
+        revision=term.revision if term else 0,
+        peers=read_peers(session, term),
+    )
+
+
+_GROUP_PRIMARY = """SELECT 1 FROM performance_schema.replication_group_members
+    WHERE MEMBER_ID = @@GLOBAL.server_uuid AND MEMBER_ROLE = 'PRIMARY' AND MEMBER_STATE = 'ONLINE'"""
+
+
+def read_peers(session: Session, term: Optional[TermRow]) -> list[Mapping[str, Any]]:
+    """Return the members that a server's InnoDB Cluster metadata lists, or else its membership record."""
+    group = metadata.read(session, within=WITHIN)
+    if group is None:
+        return [
+            {"name": each.name, "host": each.host, "port": each.replication_port, "server_uuid": each.server_uuid}
+            for each in (term.members if term else ())
+        ]
+    peers: list[Mapping[str, Any]] = []
+    for each in group.instances:
+        host, _colon, port = each.address.rpartition(":")
+        peers.append(
+            {"name": each.name or host, "host": host.strip("[]"), "port": int(port), "server_uuid": each.server_uuid}
+        )
+    return peers
+
+
+def _last_logged(local: LocalHost) -> GtidSet:
+    """Return the GTIDs before the newest binlog file, and those at its end; empty if it cannot be read."""
+    try:
+        end = tail.read_tail(local.log_files("log_bin", "binlog")[-1], lambda _gtid: True)
+    except (HaError, IndexError):
+        return EMPTY
+    return end.previous | union(each.gtid.as_set() for each in end.transactions if each.gtid)
+
+
+def _json_field(path: str, name: str) -> str:
+    try:
+        with open(path, encoding="utf-8") as file:
+            return str(json.load(file)[name])
+    except (OSError, ValueError, KeyError, TypeError):
+        return ""

@@ -1,0 +1,327 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The steps of a cluster restore on the backup host, in the order in which the playbook calls them.
+
+They keep the checkpoint next to the clone donor. Each step can be killed and repeated.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import json
+import time
+from typing import Any, Callable, Mapping, Optional, Sequence
+
+from .. import durable_file
+from ..backup import programs, repository_reader, timeline
+from ..backup.contents import Contents
+from ..backup.file_codec import FileCodec
+from ..backup.lineage import Lineage
+from ..backup.repository import Repository
+from ..backup.stream.native_engine import Native
+from ..backup.stream.remaining import archive_remaining
+from ..errors import HaError
+from ..fault_points import reach
+from ..gtid import GtidSet, union
+from ..refusal import Reason, Refusal
+from ..restore import donor as clone_donor
+from ..restore import run as restore
+from ..restore.instance import RestoredCopy
+from ..restore.target import Moment, Newest
+from ..server.session import Login
+from ..server.state import Member
+from . import donor, plan, summary, survivors
+from .model import FINISHED, REGISTERED, SEEDED, STARTED, Checkpoint, HostState, Order
+
+_STATUS_AGE = 10.0
+"""Seconds for which the binlog archiver's status counts as current."""
+_ARCHIVE_WITHIN = 86_400.0
+_STOP_WITHIN = 600.0
+_SERVER_ID = 4_294_967_000
+"""The server_id with which the remaining binlog is read. No member and no archiver has it."""
+
+
+class CheckpointFile:
+    """The checkpoint of the last restore of one cluster. ``into``: the directory of its clone donor."""
+
+    def __init__(self, into: str) -> None:
+        self.into = into
+        self._path = f"{into}.json"
+
+    def read(self) -> Optional[Checkpoint]:
+        """:raises HaError: ``restore_checkpoint_broken``."""
+        try:
+            with open(self._path, encoding="utf-8") as file:
+                return Checkpoint.of(json.load(file))
+        except FileNotFoundError:
+            return None
+        except (OSError, ValueError, TypeError) as error:
+            raise HaError(
+                "restore_checkpoint_broken",
+                f"cannot read the progress of the last restore in {self._path}: {error}",
+                next_step="Move that file away. The next run then starts over, and asks before it overwrites data.",
+            ) from error
+
+    def of_run(self, run_id: str) -> Checkpoint:
+        """:raises HaError: ``restore_superseded``."""
+        found = self.read()
+        if found is None or found.run_id != run_id:
+            raise HaError(
+                "restore_superseded",
+                f"another restore of this cluster has started since the restore {run_id}",
+                evidence={"run_id": run_id, "other": found.run_id if found else ""},
+                next_step="Let that one finish.",
+            )
+        return found
+
+    def write(self, checkpoint: Checkpoint, **changes: Any) -> Checkpoint:
+        changed = dataclasses.replace(checkpoint, **changes)
+        durable_file.replace(self._path, json.dumps(dataclasses.asdict(changed), indent=1)).close()
+        return changed
+
+    def remove_donor(self) -> None:
+        restore.remove_copy(self.into, check_only=False, within=_STOP_WITHIN)
+
+
+def start(
+    order: Order,
+    request: restore.Request,
+    hosts: Sequence[HostState],
+    left_out: Sequence[Mapping[str, Any]],
+    *,
+    check_only: bool,
+) -> dict[str, Any]:
+    """Plan the restore, and record its start unless ``check_only`` is set.
+
+    :param left_out: the inventory's members that were declared lost, as ``{name, host, port}``.
+    :raises HaError: it was refused, with all reasons in the evidence. Nothing was changed.
+    """
+    file, now = CheckpointFile(request.into), time.time()
+    run_id = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
+    planned = plan.decide(order, hosts, file.read(), run_id=run_id, now=now)
+    checkpoint = planned.checkpoint
+    result: dict[str, Any] = {"wiped": list(planned.wiped), "overwritten": [each.name for each in planned.overwritten]}
+    if checkpoint.phase != STARTED:
+        return {**result, **progress(checkpoint), "plan": list(summary.resumption(checkpoint)), "changed": False}
+    contents = _contents(request)
+    prediction = restore.predict(request)
+    full, version = prediction.plan.full, programs.program_of("mysqld", request.program).version
+    reasons = list(plan.objections(order, planned))
+    lines = []
+    if check_only:
+        # The forecast is what an operator reads before confirming.
+        if any(each.code == plan.UNCONFIRMED for each in reasons):
+            lines = [plan.how_to_confirm(order)]
+        reasons = [each for each in reasons if each.code != plan.UNCONFIRMED]
+    reasons += [each for host in hosts for each in plan.incompatibilities(host, version, full.settings)]
+    if not order.is_copy:
+        reasons += _running_elsewhere(order, contents, hosts, left_out)
+    if reasons:
+        raise Refusal.of(reasons).as_error()
+    if not check_only:
+        if not planned.resumed:
+            file.remove_donor()
+        file.write(checkpoint)
+    archived = _all_archived(contents)
+    running = union(each.transactions for each in planned.overwritten if each.running)
+    # Without a target, what the running servers have yet to archive is restored too.
+    later = running if _to_the_end(request, contents) else GtidSet()
+    skipped = union(each.as_set() for each in request.without)
+    open_size = contents.status.position if contents.status else 0
+    binlog = sum(each.entry.size if each.entry else open_size for each in prediction.plan.files)
+    forecast = summary.forecast(
+        planned,
+        full,
+        timeline=prediction.plan.timeline,
+        restored_to=prediction.last_at,
+        discarded=((timeline.archived(contents) | running) - prediction.gtids - later) | skipped,
+        seconds=summary.estimate(full, binlog, len(hosts)),
+    )
+    warnings = [] if order.is_copy else list(summary.unarchived(planned.overwritten, archived))
+    if prediction.plan.ends_early:
+        warnings.append(f"the restore ends early and lacks later transactions: {prediction.plan.ends_early}")
+    source = plan.binlog_source(planned.overwritten)
+    return {
+        **result,
+        **progress(checkpoint),
+        "plan": [*forecast, *lines],
+        "warnings": warnings,
+        "binlog_source": source.name if source else "",
+        "clone_rounds": plan.clone_rounds([each.name for each in hosts]),
+    }
+
+
+def progress(checkpoint: Checkpoint) -> dict[str, Any]:
+    return {"checkpoint": dataclasses.asdict(checkpoint)}
+
+
+def _contents(request: restore.Request) -> Contents:
+    return repository_reader.read(Repository.open(request.directory, request.cluster))
+
+
+def _all_archived(contents: Contents) -> GtidSet:
+    return union(timeline.archived(contents, number) for number in Lineage(contents).timelines)
+
+
+def _to_the_end(request: restore.Request, contents: Contents) -> bool:
+    """Return whether the target is the newest state of the current timeline."""
+    return isinstance(request.spec.target, Newest) and request.spec.timeline in (0, timeline.current(contents))
+
+
+def _running_elsewhere(
+    order: Order, contents: Contents, hosts: Sequence[HostState], left_out: Sequence[Mapping[str, Any]]
+) -> list[Reason]:
+    status = contents.status
+    if status is not None and status.state == "streaming" and time.time() - status.at < _STATUS_AGE:
+        source = next((each.server_uuid for each in contents.epochs if each.name == status.epoch), "")
+        if source not in {each.server_uuid for each in hosts}:
+            return [survivors.still_running(status.source)]
+    peers = [peer for each in hosts for peer in each.peers if peer["name"] not in order.lost]
+    return list(survivors.objections([*peers, *left_out], hosts))
+
+
+def archive(
+    request: restore.Request, run_id: str, fenced: Sequence[HostState], login: Login, codec: FileCodec
+) -> dict[str, Any]:
+    """Archive the rest of the binlog from the fenced servers. The archiver's service must be stopped.
+
+    :param login: the archiver's account.
+    :returns: the checkpoint, and ``archived``: every transaction in the repository.
+    :raises HaError: the binlog could not be archived. No data was overwritten.
+    """
+    file = CheckpointFile(request.into)
+    checkpoint, source = file.of_run(run_id), plan.binlog_source(fenced)
+    before, missing = timeline.archived(_contents(request)), GtidSet()
+    if source is not None:
+        connect = functools.partial(Native, login, _SERVER_ID)
+        repository = Repository.open(request.directory, request.cluster)
+        member = Member(source.name, source.host, source.port)
+        try:
+            missing = archive_remaining(repository, member, connect, codec, within=_ARCHIVE_WITHIN)
+        except HaError as error:
+            error.message = f"cannot archive the remaining binlog of {source.name}: {error.message}"
+            error.next_step = (
+                f"{error.next_step} Or stop mysqld on the database hosts and run the playbook again: their unarchived"
+                " binlog files are then kept there, but not restored."
+            )
+            raise
+    contents = _contents(request)
+    if checkpoint.restored and timeline.archived(contents) != before:
+        checkpoint = file.write(checkpoint, restored={})
+        file.remove_donor()
+    archived = _all_archived(contents) - missing
+    whole = {each.server_uuid for each in fenced if each.running and each.transactions <= archived}
+    checkpoint = file.write(
+        checkpoint,
+        archived_servers=sorted({*checkpoint.archived_servers, *whole}),
+        complete=checkpoint.complete or (source is not None and source.primary and source.server_uuid in whole),
+    )
+    return {**progress(checkpoint), "archived": str(archived)}
+
+
+def serve(
+    order: Order,
+    request: restore.Request,
+    run_id: str,
+    hosts: Sequence[HostState],
+    accounts: donor.Accounts,
+    listener: clone_donor.Listener,
+    on_progress: Callable[[str], None],
+) -> dict[str, Any]:
+    """Restore the backup, and start it as the clone donor of the new cluster.
+
+    :raises HaError: ``old_member_running``, ``password_reused``, and the errors of a restore.
+    """
+    file, copy = CheckpointFile(request.into), RestoredCopy(request.into)
+    checkpoint, names = file.of_run(run_id), sorted(each.sql_name for each in accounts.wanted)
+    if checkpoint.restored and checkpoint.restored["accounts"] != names:
+        # The inventory has changed since the donor was prepared.
+        copy.remove(within=_STOP_WITHIN)
+    metadata = copy.metadata()
+    if not (checkpoint.restored and metadata):
+        if not copy.pid:
+            clone_donor.check_port_free(listener.port)
+        if metadata:
+            copy.start(programs.find(request.program or "mysqld"), metadata["options"], within=request.timeouts.start)
+        else:
+            metadata = restore.restore(request, on_progress)
+        reach("recovery:restored")
+        on_progress("preparing the accounts")
+        source = donor.read_source(copy)
+        peers = [each for each in source.pop("peers") if not order.is_copy]
+        reasons = [*survivors.objections([each for each in peers if each["name"] not in order.lost], hosts)]
+        reasons += [
+            each for host in hosts for each in plan.incompatibilities(host, source["version"], source["variables"])
+        ]
+        if reasons:
+            raise Refusal.of(reasons).as_error()
+        prepared = donor.prepare(copy, accounts, is_copy=order.is_copy)
+        prepared["warnings"] += restore.Report(True, {"restored": metadata}).warnings
+        checkpoint = file.write(
+            file.of_run(run_id),
+            retired=sorted({*checkpoint.retired, *(each["server_uuid"] for each in peers)} - {""}),
+            restored={**_position(request, checkpoint, metadata), **source, **prepared, "accounts": names},
+        )
+        reach("recovery:prepared")
+    on_progress("starting the clone donor")
+    clone_donor.serve(copy, metadata["options"], listener, request.program, request.timeouts)
+    return {**progress(checkpoint), "warnings": checkpoint.restored["warnings"]}
+
+
+def _position(request: restore.Request, checkpoint: Checkpoint, metadata: Mapping[str, Any]) -> dict[str, Any]:
+    """Describe where the copy ends, and what that leaves out of the current timeline."""
+    contents, target = _contents(request), request.spec.target
+    through, last_at = timeline.archived_through(contents), float(metadata["last_at"])
+    discarded = timeline.archived(contents) - GtidSet.parse(metadata["gtid_executed"])
+    state_at = target.at / 1e6 if isinstance(target, Moment) else last_at if discarded else max(last_at, through)
+    return {
+        **{name: metadata[name] for name in ("backup", "timeline", "gtid_executed", "left_out", "last_at", "moment")},
+        "discarded": str(discarded | GtidSet.parse(metadata["left_out"])),
+        "state_at": state_at,
+        "writes_until": through if checkpoint.complete else checkpoint.started_at,
+    }
+
+
+def seeded(
+    into: str, run_id: str, hosts: Sequence[HostState], members: Sequence[Member], preferred: str
+) -> dict[str, Any]:
+    """Record that these hosts have the restored data, and choose the first primary."""
+    file, uuids = CheckpointFile(into), {each.name: each.server_uuid for each in hosts}
+    primary = plan.first_primary(members, preferred)
+    return progress(file.write(file.of_run(run_id), phase=SEEDED, members=uuids, primary=primary))
+
+
+def begin_timeline(directory: str, checkpoint: Checkpoint, codec: FileCodec) -> int:
+    """Start the new cluster's timeline in one of its repositories, and return its number."""
+    repository, restored = Repository.open(directory, checkpoint.cluster), checkpoint.restored
+    # A copy has no history in common with what its own repository holds.
+    parent = timeline.current(repository_reader.read(repository)) if checkpoint.is_copy else restored["timeline"]
+    return timeline.begin(
+        repository,
+        codec,
+        base=checkpoint.base,
+        parent=parent,
+        restored_to=restored["last_at"],
+        skipped=GtidSet.parse(restored["left_out"]),
+        complete=checkpoint.complete,
+        retired=checkpoint.retired,
+        run_id=checkpoint.run_id,
+    ).number
+
+
+def registered(into: str, run_id: str, number: int) -> dict[str, Any]:
+    """Record that the first primary has begun the timeline with this number."""
+    file = CheckpointFile(into)
+    return progress(file.write(file.of_run(run_id), phase=REGISTERED, timeline=number))
+
+
+def finish(into: str, run_id: str) -> dict[str, Any]:
+    """Record that the cluster serves, remove the clone donor, and return the report."""
+    file = CheckpointFile(into)
+    checkpoint = file.of_run(run_id)
+    changed = checkpoint.phase != FINISHED
+    if changed:
+        checkpoint = file.write(checkpoint, phase=FINISHED, result=summary.result(checkpoint, serving_at=time.time()))
+    file.remove_donor()
+    lines = list(summary.outcome(checkpoint.result))
+    return {**progress(checkpoint), "restore": checkpoint.result, "summary": lines, "changed": changed}

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Change the status of scheduled events, keeping their definers."""
+
+from __future__ import annotations
+
+from typing import Sequence
+
+from .dialect import version_tuple
+from .session import Session, StatementFailed, identifier
+
+ENABLED = ("ENABLED",)
+REPLICATED = ("REPLICA_SIDE_DISABLED", "SLAVESIDE_DISABLED")
+"""The status of an event on a replica, by its current and its former name."""
+
+
+def enable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
+    """Enable the events that replication left disabled.
+
+    :returns: the changed events, and a message for each that could not be changed.
+    """
+    return _alter(session, REPLICATED, "ENABLE", within)
+
+
+def disable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
+    """Disable every event, so that no promotion enables it either. Returns what ``enable`` does."""
+    return _alter(session, (*ENABLED, *REPLICATED), "DISABLE", within)
+
+
+def disable_on_replica(session: Session, *, within: float) -> tuple[list[str], list[str]]:
+    """Give the enabled events the status that they have on a replica. Returns what ``enable`` does."""
+    role = "REPLICA" if version_tuple(session.version) >= (8, 2) else "SLAVE"
+    return _alter(session, ENABLED, f"DISABLE ON {role}", within)
+
+
+def _alter(session: Session, statuses: Sequence[str], clause: str, within: float) -> tuple[list[str], list[str]]:
+    rows = session.query(
+        "SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, DEFINER AS d FROM information_schema.EVENTS"
+        f" WHERE STATUS IN ({', '.join(map(repr, statuses))})",
+        within=within,
+    )
+    changed, failures = [], []
+    for row in rows:
+        user, _at, host = str(row["d"]).rpartition("@")
+        event = f"{row['s']}.{row['e']}"
+        try:
+            session.execute(
+                f"ALTER DEFINER = {identifier(user)}@{identifier(host)}"
+                f" EVENT {identifier(str(row['s']))}.{identifier(str(row['e']))} {clause}",
+                within=within,
+            )
+        except StatementFailed as error:
+            if error.code != "sql_error":
+                raise
+            failures.append(f"cannot {clause.split()[0].lower()} event {event}: {error.message}")
+        else:
+            changed.append(event)
+    return changed, failures

@@ -1,0 +1,379 @@
+#!/usr/bin/python
+# -*- coding: utf-8 -*-
+# Copyright: the lossless.mysql_ha authors
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: mysql_restore_cluster
+short_description: Run the backup host's steps of a cluster restore
+version_added: 0.2.0
+description:
+  - >-
+    The playbook C(lossless.mysql_ha.restore_cluster) rebuilds a cluster from its backups with this module and
+    M(lossless.mysql_ha.mysql_restore_member). Use the playbook, because the steps are safe only in its order.
+  - The progress is kept in a checkpoint next to O(into), so each step can be interrupted and repeated.
+options:
+  state:
+    description:
+      - V(planned) chooses the backup, decides which hosts are wiped, and starts or resumes the restore.
+      - V(archived) archives the remaining binlog of the fenced servers. The binlog archiver must be stopped.
+      - V(restored) restores the backup, gives it the inventory's accounts, and starts it as clone donor.
+      - V(seeded) records that the members have the data. From then on, the same restore wipes nothing.
+      - V(branched) starts the new timeline in the repository. The binlog archiver must be stopped.
+      - V(registered) records that the first primary has begun that timeline.
+      - V(finished) removes the clone donor, and reports the RPO and RTO.
+    type: str
+    choices: [planned, archived, restored, seeded, branched, registered, finished]
+    default: planned
+  into:
+    description: The directory of the clone donor.
+    type: path
+    required: true
+  directory:
+    description: The backup repository.
+    type: path
+    required: true
+  cluster:
+    description: The name of the cluster to build.
+    type: str
+    required: true
+  source_cluster:
+    description: The cluster that the backups belong to, if the result is to be a copy under another name.
+    type: str
+  until:
+    description: Restore to this time, as in M(lossless.mysql_ha.mysql_restore).
+    type: str
+  through:
+    description: Restore up to and including this GTID.
+    type: str
+  before:
+    description: Restore up to, but not including, this GTID.
+    type: str
+  without:
+    description: GTIDs to skip.
+    type: list
+    elements: str
+    default: []
+  backup:
+    description: The full backup to restore. By default one is chosen.
+    type: str
+  timeline:
+    description: The timeline to restore; V(0) for the one that has the target.
+    type: int
+    default: 0
+  replay:
+    description: How the archived binlog is replayed.
+    type: str
+    choices: [relay_logs, mysqlbinlog]
+    default: relay_logs
+  key_file:
+    description: The encryption key file, if the repository is encrypted.
+    type: path
+  confirm:
+    description: The name of the cluster, to allow overwriting its data.
+    type: str
+    default: ""
+  again:
+    description: The ID of an earlier restore to the same target that is to be done again instead of resumed.
+    type: str
+    default: ""
+  lost:
+    description: The names of old members that are permanently lost.
+    type: list
+    elements: str
+    default: []
+  left_out:
+    description: The lost members that are still in the inventory, each with C(name), C(host) and C(port).
+    type: list
+    elements: dict
+    default: []
+  hosts:
+    description: The C(host) result of M(lossless.mysql_ha.mysql_restore_member) for each database host.
+    type: list
+    elements: dict
+    default: []
+  checkpoint:
+    description: The C(checkpoint) result of the previous step.
+    type: dict
+  members:
+    description: For V(seeded), the members of the new cluster, as the lookup C(lossless.mysql_ha.members) returns them.
+    type: list
+    elements: dict
+    default: []
+  primary:
+    description: For V(seeded), the preferred first primary.
+    type: str
+    default: ""
+  accounts:
+    description: For V(restored), the collection's accounts, each with C(user), C(host) and C(duty).
+    type: list
+    elements: dict
+    default: []
+  passwords:
+    description: Their passwords, by duty.
+    type: dict
+    default: {}
+  replication_user_prefix:
+    description: The prefix of the replication accounts.
+    type: str
+    default: lossless_repl_
+  port:
+    description: The port of the clone donor.
+    type: int
+    default: 3306
+  tls_directory:
+    description: The directory with the backup host's C(cert.pem), C(key.pem) and C(ca.pem).
+    type: path
+    default: /etc/lossless-mysql-ha/tls
+  compress:
+    description: Whether archived binlog files are compressed.
+    type: bool
+    default: true
+  wait:
+    description: For V(restored), whether to wait. Otherwise the restore continues in the background.
+    type: bool
+    default: true
+  progress_every:
+    description: Seconds between progress lines; V(0) disables them.
+    type: float
+    default: 5.0
+  pause_after:
+    description: Seconds after which the module returns while the restore continues. Internal; set by the action plugin.
+    type: float
+    default: 0.0
+  under_way:
+    description: The state that the module returned when it paused. Internal; set by the action plugin.
+    type: dict
+attributes:
+  check_mode:
+    support: partial
+    details: Only V(planned) runs in check mode. It then needs no confirmation.
+  diff_mode:
+    support: none
+  platform:
+    platforms: posix
+extends_documentation_fragment:
+  - lossless.mysql_ha.attributes
+notes:
+  - Run it on the backup host, as the owner of the repository.
+seealso:
+  - module: lossless.mysql_ha.mysql_restore_member
+  - module: lossless.mysql_ha.mysql_restore
+author:
+  - lossless.mysql_ha maintainers (@lossless)
+"""
+
+EXAMPLES = r"""
+- name: Show what a restore of the newest state onto these hosts would do
+  lossless.mysql_ha.mysql_restore_cluster:
+    cluster: ledger
+    directory: /var/lib/lossless-mysql-ha-backup
+    into: /var/lib/lossless-mysql-ha-restored/cluster-ledger
+    hosts: "{{ groups.mysql | map('extract', hostvars, ['inspected', 'host']) }}"
+  check_mode: true
+  delegate_to: backup1
+  become: true
+  become_user: lossless-mysql-backup
+"""
+
+RETURN = r"""
+checkpoint:
+  description: The progress of the restore, with its C(run_id) and C(phase).
+  returned: unless O(state=branched), or O(wait=false)
+  type: dict
+plan:
+  description: The backup, the target, what is discarded and overwritten, and the estimated time.
+  returned: with O(state=planned)
+  type: list
+  elements: str
+overwritten:
+  description: The hosts whose data is replaced.
+  returned: with O(state=planned)
+  type: list
+  elements: str
+wiped:
+  description: The hosts that are wiped, with or without data.
+  returned: with O(state=planned)
+  type: list
+  elements: str
+binlog_source:
+  description: The server from which the remaining binlog is archived; empty if none runs.
+  returned: with O(state=planned), until the members are seeded
+  type: str
+clone_rounds:
+  description: For each round of cloning, the donor of each recipient; empty for the backup host.
+  returned: with O(state=planned), until the members are seeded
+  type: list
+  elements: dict
+archived:
+  description: Every transaction in the repository.
+  returned: with O(state=archived)
+  type: str
+timeline:
+  description: The number of the new timeline.
+  returned: with O(state=branched)
+  type: int
+restore:
+  description: >-
+    The result: C(backup), C(timeline), C(parent), C(gtid_executed), C(restored_to), C(discarded), C(rpo_seconds) and
+    C(rto_seconds). C(complete) says that the old primary was fenced and fully archived; otherwise the RPO is an upper
+    bound.
+  returned: with O(state=finished)
+  type: dict
+summary:
+  description: The result in sentences.
+  returned: with O(state=finished)
+  type: list
+  elements: str
+code:
+  description: On failure, a stable identifier of the first reason.
+  returned: failure
+  type: str
+evidence:
+  description: On failure, the supporting data. On a refusal, C(reasons) lists all reasons.
+  returned: failure
+  type: dict
+next_step:
+  description: On failure, the recommended action.
+  returned: failure
+  type: str
+"""
+
+import os
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import donor, long_step, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.model import Checkpoint, HostState, Order
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run as restore
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.donor import Listener
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import expand_gtids
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.accounts import STREAM, Account
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+
+LATER_STATES = ["archived", "restored", "seeded", "branched", "registered", "finished"]
+SPEC = {
+    "state": {"type": "str", "choices": ["planned", *LATER_STATES], "default": "planned"},
+    "into": {"type": "path", "required": True},
+    "directory": {"type": "path", "required": True},
+    "cluster": {"type": "str", "required": True},
+    "source_cluster": {"type": "str"},
+    "until": {"type": "str"},
+    "through": {"type": "str"},
+    "before": {"type": "str"},
+    "without": {"type": "list", "elements": "str", "default": []},
+    "backup": {"type": "str"},
+    "timeline": {"type": "int", "default": 0},
+    "replay": {"type": "str", "choices": ["relay_logs", "mysqlbinlog"], "default": "relay_logs"},
+    "key_file": {"type": "path", "no_log": False},
+    "confirm": {"type": "str", "default": ""},
+    "again": {"type": "str", "default": ""},
+    "lost": {"type": "list", "elements": "str", "default": []},
+    "left_out": {"type": "list", "elements": "dict", "default": []},
+    "hosts": {"type": "list", "elements": "dict", "default": []},
+    "checkpoint": {"type": "dict"},
+    "members": {"type": "list", "elements": "dict", "default": []},
+    "primary": {"type": "str", "default": ""},
+    "accounts": {"type": "list", "elements": "dict", "default": []},
+    "passwords": {"type": "dict", "default": {}, "no_log": True},
+    "replication_user_prefix": {"type": "str", "default": "lossless_repl_"},
+    "port": {"type": "int", "default": 3306},
+    "tls_directory": {"type": "path", "default": "/etc/lossless-mysql-ha/tls"},
+    "compress": {"type": "bool", "default": True},
+    "wait": {"type": "bool", "default": True},
+    "progress_every": {"type": "float", "default": 5.0},
+    "pause_after": {"type": "float", "default": 0.0},
+    "under_way": {"type": "dict"},
+}
+
+
+class Steps:
+    """Converts the options for each function of ``recovery/run.py``. The methods are named after the states."""
+
+    def __init__(self, params, check_mode):
+        self.params, self.check_mode = params, check_mode
+        key = file_codec.read_key(params["key_file"]) if params["key_file"] else None
+        self.codec = file_codec.FileCodec(key, params["compress"])
+        target = parse_target(params["until"], params["through"], params["before"])
+        source = params["source_cluster"] or params["cluster"]
+        self.request = restore.Request(
+            params["directory"],
+            params["into"],
+            RestoreSpec(target, params["backup"] or "", params["replay"], params["timeline"]),
+            cluster=source,
+            without=expand_gtids(params["without"]),
+            key=key,
+        )
+        self.order = Order(
+            params["cluster"], source, self.request.asked, params["confirm"], params["again"], params["lost"]
+        )
+        self.hosts = [HostState.of(each) for each in params["hosts"]]
+        self.run_id = (params["checkpoint"] or {}).get("run_id")
+        self.accounts = donor.Accounts(
+            [Account(**each) for each in params["accounts"]], params["passwords"], params["replication_user_prefix"]
+        )
+        files = (os.path.join(params["tls_directory"], name) for name in ("cert.pem", "key.pem", "ca.pem"))
+        self.listener = Listener(params["port"], *files)
+
+    def planned(self):
+        return run.start(self.order, self.request, self.hosts, self.params["left_out"], check_only=self.check_mode)
+
+    def archived(self):
+        user = next((each.user for each in self.accounts.wanted if each.duty == STREAM), "")
+        login = Login(user, self.accounts.passwords.get(STREAM, ""), ca=self.listener.ca)
+        return run.archive(self.request, self.run_id, self.hosts, login, self.codec)
+
+    def restored(self):
+        def work(on_progress):
+            return run.serve(
+                self.order, self.request, self.run_id, self.hosts, self.accounts, self.listener, on_progress
+            )
+
+        directory = f"{self.params['into']}.progress"
+        if not self.params["wait"]:
+            return long_step.start(directory, work)
+        return long_step.follow(
+            directory, work, pause_after=self.params["pause_after"], under_way=self.params["under_way"]
+        )
+
+    def seeded(self):
+        members = [Member(**each) for each in self.params["members"]]
+        return run.seeded(self.params["into"], self.run_id, self.hosts, members, self.params["primary"])
+
+    def branched(self):
+        checkpoint = Checkpoint.of(self.params["checkpoint"])
+        return {"timeline": run.begin_timeline(self.params["directory"], checkpoint, self.codec)}
+
+    def registered(self):
+        return run.registered(self.params["into"], self.run_id, self.params["checkpoint"]["timeline"])
+
+    def finished(self):
+        return run.finish(self.params["into"], self.run_id)
+
+
+def work(params, check_mode, warn):
+    """Run one step; see ``recovery/run.py``."""
+    state = params["state"]
+    values = {} if check_mode and state != "planned" else getattr(Steps(params, check_mode), state)()
+    for warning in values.pop("warnings", ()):
+        warn(warning)
+    return glue.Outcome(values.pop("changed", True), values)
+
+
+def main():
+    glue.run(
+        SPEC,
+        work,
+        mutually_exclusive=[["until", "through", "before"]],
+        required_if=[["state", state, ["checkpoint"]] for state in LATER_STATES],
+    )
+
+
+if __name__ == "__main__":
+    main()
