@@ -235,6 +235,8 @@ FORKED = Admission().after(
         (Admission(), A, "", ""),
         (FORKED, B, f"{A}:1-5,{B}:1", ""),
         (FORKED, A, f"{A}:1-5", "belongs to the cluster that was replaced"),
+        (FORKED.having(GtidSet.parse(f"{A}:1-5,{B}:1")), A, f"{A}:1-5", "belongs to the cluster that was replaced"),
+        (FORKED.having(GtidSet.parse(f"{A}:1-5,{B}:1")), A, f"{A}:1-5,{B}:1", ""),
         (FORKED, B, f"{A}:1-7", "has 2 transactions that timeline 2 discarded"),
         (FORKED, B, f"{A}:1-4", "lacks 1 transactions"),
         (FORKED.after(index.Epoch("2", B, "", index.START, 3)), B, f"{A}:1-7", ""),

@@ -19,6 +19,7 @@ class Admission:
     """What a source must have, and must not have. On the first timeline every server is admitted.
 
     :param known: the transactions of all earlier timelines; ``foreign``: those that the current one lacks.
+    :param own: the archived transactions that were committed on the current timeline.
     :param source: the server of the timeline's newest epoch. It stays admitted whatever it executes.
     """
 
@@ -28,6 +29,7 @@ class Admission:
     known: GtidSet = EMPTY
     foreign: GtidSet = EMPTY
     source: str = ""
+    own: GtidSet = EMPTY
 
     def after(self, entry: Entry) -> Admission:
         """Return the rules after one more index entry."""
@@ -37,20 +39,23 @@ class Admission:
         if self.timeline == 1:
             return self
         if isinstance(entry, Epoch) and entry.reason == RESET:
-            return Admission(self.timeline, retired=self.retired, source=entry.server_uuid)
+            return Admission(self.timeline, retired=self.retired, known=self.known, source=entry.server_uuid)
         if isinstance(entry, Epoch):
             return dataclasses.replace(self, source=entry.server_uuid)
         return self.having(entry.gtids) if isinstance(entry, Closed) else self
 
     def having(self, gtids: GtidSet) -> Admission:
         """Return the rules once these transactions are archived: an operator may apply discarded ones again."""
-        return dataclasses.replace(self, foreign=self.foreign - gtids) if self.foreign else self
+        if self.timeline == 1:
+            return self
+        return dataclasses.replace(self, foreign=self.foreign - gtids, own=self.own | (gtids - self.known))
 
     def objection(self, name: str, server_uuid: str, executed: GtidSet) -> str:
         """Return why this server is not on the current timeline; empty if it is."""
         if server_uuid == self.source:
             return ""
-        if server_uuid in self.retired:
+        # A surviving group member keeps its UUID when it is cloned into the new group.
+        if server_uuid in self.retired and not executed & self.own:
             return f"{name} belongs to the cluster that was replaced before timeline {self.timeline}"
         if executed & self.foreign:
             return f"{name} has {len(executed & self.foreign)} transactions that timeline {self.timeline} discarded"
