@@ -223,6 +223,17 @@
     - name: Update the manager
       ansible.builtin.include_tasks: tasks/update_manager.yml
 
+    - name: Look for consistency check configurations
+      ansible.builtin.find:
+        paths: /etc/lossless-mysql-ha/consistency
+        patterns: "*.json"
+      register: restore_consistency
+
+    - name: Update the consistency checks
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.consistency
+      when: restore_consistency.files | length > 0
+
 - name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false

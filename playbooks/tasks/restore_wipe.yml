@@ -81,7 +81,7 @@
       until: restore_probed.answered_by | default([]) | length == 0
       retries: 3
       delay: 1
-      failed_when: false
+      ignore_errors: true
 
     - name: Refuse a VIP that is in use
       ansible.builtin.assert:

@@ -26,6 +26,7 @@ from ..server.session import Session, StatementFailed
 from ..units import format_size
 from .local_host import MARKER, WITHIN, LocalHost, inspect
 from .model import Checkpoint, HostState
+from .summary import without_archiving
 
 _LOCK_WAIT = 3
 """Seconds that a running statement may delay the fence before the sessions are killed."""
@@ -79,12 +80,16 @@ def apply_relay_log(local: LocalHost) -> HostState:
     """
     with local.session() as session:
         state = read_state(session, within=WITHIN)
-        if state.applier is not None:
-            repoint.stop_receiver(session, within=WITHIN)
-            if state.applier.delay:
-                repoint.set_delay(session, 0, within=WITHIN)
-            repoint.start_applier(session, within=WITHIN)
-            repoint.wait_executed(session, within=WITHIN, stall=_APPLIER_STALL)
+        try:
+            if state.applier is not None and state.unapplied:
+                repoint.stop_receiver(session, within=WITHIN)
+                if state.applier.delay:
+                    repoint.set_delay(session, 0, within=WITHIN)
+                repoint.start_applier(session, within=WITHIN)
+                repoint.wait_executed(session, within=WITHIN, stall=_APPLIER_STALL)
+        except HaError as error:
+            error.next_step = f"{error.next_step} {without_archiving(local.name)}"
+            raise
     return inspect(local)
 
 

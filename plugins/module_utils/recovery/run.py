@@ -200,10 +200,7 @@ def archive(
             missing = archive_remaining(repository, member, connect, codec, within=_ARCHIVE_WITHIN)
         except HaError as error:
             error.message = f"cannot archive the remaining binlog of {source.name}: {error.message}"
-            error.next_step = (
-                f"{error.next_step} Or stop mysqld on the database hosts and run the playbook again: their unarchived"
-                " binlog files are then kept there, but not restored."
-            )
+            error.next_step = f"{error.next_step} {summary.without_archiving(source.name)}"
             raise
     contents = _contents(request)
     if checkpoint.restored and timeline.archived(contents) != before:

@@ -62,6 +62,14 @@ def unarchived(hosts: Sequence[HostState], archived: GtidSet) -> Iterator[str]:
             )
 
 
+def without_archiving(name: str) -> str:
+    """Return how to proceed without the transactions that cannot be archived from this server."""
+    return (
+        f"Or stop mysqld on {name}, and run the playbook again: its unarchived log files are then kept on that host,"
+        " but not restored."
+    )
+
+
 def resumption(checkpoint: Checkpoint) -> Iterator[str]:
     """Describe a restore whose members are already seeded."""
     if checkpoint.phase == FINISHED:
