@@ -23,3 +23,11 @@
   any_errors_fatal: true
   roles:
     - role: lossless.mysql_ha.backup
+
+- name: Tell the manager about the backup host
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Register the backup host
+      ansible.builtin.include_tasks: tasks/register_backup_host.yml

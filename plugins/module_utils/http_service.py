@@ -18,6 +18,7 @@ import io
 import json
 import socket
 import socketserver
+import ssl
 import sys
 import threading
 import time
@@ -112,6 +113,8 @@ class Site:
 
     ``evict_slow``: when all threads are busy, close the oldest connection instead of refusing the new one. To a load
     balancer, a refusal would mean that the server is down.
+
+    ``tls``: serve HTTPS with this context.
     """
 
     answer: Callable[[Request], Reply]
@@ -122,6 +125,7 @@ class Site:
     trusted: bool = False
     read_s: float = READ_S
     evict_slow: bool = False
+    tls: Optional[ssl.SSLContext] = None
 
 
 class _Deadline(io.RawIOBase):
@@ -267,6 +271,13 @@ class BoundedServer(socketserver.ThreadingMixIn, socketserver.TCPServer):
             self.socket.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
         super().server_bind()
 
+    def get_request(self) -> tuple[socket.socket, Any]:
+        connection, address = super().get_request()
+        if self.site.tls is not None:
+            # The first read makes the handshake, in the request's thread and under its deadline.
+            connection = self.site.tls.wrap_socket(connection, server_side=True, do_handshake_on_connect=False)
+        return connection, address
+
     def _evict_oldest(self) -> bool:
         """Shut down the oldest connection, and acquire its thread slot."""
         with self._connections_lock:
@@ -274,7 +285,8 @@ class BoundedServer(socketserver.ThreadingMixIn, socketserver.TCPServer):
             if oldest is not None:
                 del self._connections[oldest]
                 with contextlib.suppress(OSError):
-                    oldest.shutdown(socket.SHUT_RDWR)
+                    # SSLSocket.shutdown would first turn off TLS for the thread that still uses the connection.
+                    socket.socket.shutdown(oldest, socket.SHUT_RDWR)
         return self._free.acquire(timeout=POLL_S)
 
     def shutdown_request(self, request: Any) -> None:

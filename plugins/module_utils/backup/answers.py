@@ -2,11 +2,14 @@
 """The catalogue server: serves ``GET /catalogue`` to managers, protected by a token that grants nothing else.
 
 It runs inside another process (``serve``) or on its own: ``python3 -m ...module_utils.backup.answers --config PATH``.
-It only reads the repository. It serves plain HTTP, on loopback by default; use a reverse proxy for TLS.
+It only reads the repository. It has two endpoints, each with its own token: HTTPS for the managers that the playbooks
+register, and plain HTTP, on loopback by default, for a reverse proxy.
 """
 
 from __future__ import annotations
 
+import contextlib
+import ssl
 import threading
 import time
 from typing import Any, Callable, Optional, Sequence
@@ -81,26 +84,51 @@ def serve(repository: Repository, *, address: str, port: int, token: str, days: 
     return listeners
 
 
+def serve_https(repository: Repository, https: settings.Https, *, days: float, log: LogFunction) -> Listeners:
+    """Serve requests over TLS in threads until ``close()`` is called on the result.
+
+    :raises HaError: ``config_unreadable``, ``listen_failed``, ``token_unset``.
+    """
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    try:
+        context.load_cert_chain(https.certificate, https.key)
+    except OSError as error:
+        raise HaError(
+            "config_unreadable",
+            f"cannot load the certificate {https.certificate} with its key {https.key}: {error.strerror}",
+            evidence={"path": https.certificate},
+            next_step=f"Delete {https.certificate}, and run the playbook lossless.mysql_ha.backup to generate another.",
+        ) from error
+    answer = CatalogueHandler(repository, https.token, days).answer
+    listeners = Listeners()
+    port = listeners.listen(
+        https.address, https.port, Site(answer, log, "the catalogue", THREADS, evict_slow=True, tls=context)
+    )
+    where = https.address or "all addresses"
+    log(service_log.INFO, f"serving the catalogue of {repository.cluster} over HTTPS on {where}, port {port}")
+    return listeners
+
+
 def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser = argument_parser("mysql-ha-catalogue", "Serve the backup catalogue to managers.", config_path=settings.PATH)
     options = parser.parse_args(arguments)
     stop = threading.Event()
     on_stop_signal(stop.set)
-    try:
-        config = settings.load(options.config)
-        listeners = serve(
-            Repository.open(config.directory, config.cluster),
-            address=config.listen_address,
-            port=config.listen_port,
-            token=config.token,
-            days=config.policy.promise,
-            log=service_log.log,
-        )
-    except HaError as error:
-        service_log.log(service_log.ERROR, str(error))
-        return exit_code(error)
-    stop.wait()
-    listeners.close()
+    with contextlib.ExitStack() as stack:
+        try:
+            config = settings.load(options.config)
+            repository, days = Repository.open(config.directory, config.cluster), config.policy.promise
+            if config.https is not None:
+                stack.callback(serve_https(repository, config.https, days=days, log=service_log.log).close)
+            if config.token or config.https is None:
+                address, port, token = config.listen_address, config.listen_port, config.token
+                plain = serve(repository, address=address, port=port, token=token, days=days, log=service_log.log)
+                stack.callback(plain.close)
+        except HaError as error:
+            service_log.log(service_log.ERROR, str(error))
+            return exit_code(error)
+        stop.wait()
     return 0
 
 

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
 from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
@@ -27,7 +27,20 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "listen_port": (int, PORT),
     "token": (str, ""),
     "token_file": (str, ""),
+    "https": (dict, {}),
 }
+_HTTPS_REQUIRED: Mapping[str, Kind] = {"port": int, "certificate": str, "key": str, "token_file": str}
+
+
+@dataclasses.dataclass(frozen=True)
+class Https:
+    """The catalogue's HTTPS endpoint. ``address``: empty for all; ``certificate`` and ``key``: paths of PEM files."""
+
+    address: str
+    port: int
+    certificate: str
+    key: str
+    token: str = dataclasses.field(repr=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,6 +53,7 @@ class Settings:
     listen_address: str = "127.0.0.1"
     listen_port: int = PORT
     token: str = dataclasses.field(default="", repr=False)
+    https: Optional[Https] = None
 
 
 def load(path: str) -> Settings:
@@ -67,4 +81,13 @@ def load(path: str) -> Settings:
         listen_address=found["listen_address"],
         listen_port=found["listen_port"],
         token=token,
+        https=_https(document, found["https"]) if found["https"] else None,
     )
+
+
+def _https(document: Document, entry: Mapping[str, Any]) -> Https:
+    found = document.fields(entry, ("https",), _HTTPS_REQUIRED, {"address": (str, "")})
+    if not 1 <= found["port"] <= 65535:
+        raise document.invalid(("https", "port"), "port must be between 1 and 65535")
+    token = read_private(found["token_file"], _MISSING_HINT).rstrip("\n")
+    return Https(found["address"], found["port"], found["certificate"], found["key"], token)

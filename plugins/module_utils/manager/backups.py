@@ -19,7 +19,8 @@ import urllib.parse
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
-from .config import BackupHost, ClusterConfig
+from .backup_hosts import REGISTER, BackupHost
+from .config import ClusterConfig
 
 POLL_INTERVAL = 30.0
 TIMEOUT = 5.0
@@ -50,6 +51,8 @@ def fetch_catalogue(host: BackupHost) -> Mapping[str, Any]:
 
     :raises HaError: ``backup_host_silent`` (unreachable), ``backup_host_refuses``.
     """
+    if host.problem:
+        raise HaError("backup_host_silent", host.problem, next_step=REGISTER)
     until = time.monotonic() + TIMEOUT
     try:
         with contextlib.closing(_connection(host)) as connection:
@@ -79,12 +82,19 @@ def _connection(host: BackupHost) -> http.client.HTTPConnection:
     parts = urllib.parse.urlsplit(host.url)
     if parts.scheme != "https":
         return http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=TIMEOUT)
-    context = ssl.create_default_context(cafile=host.ca)
+    if host.certificate:
+        # The certificate itself identifies the host, under any name or address.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = False
+        context.load_verify_locations(cadata=host.certificate)
+    else:
+        context = ssl.create_default_context(cafile=host.ca)
     return http.client.HTTPSConnection(parts.hostname or "", parts.port, timeout=TIMEOUT, context=context)
 
 
 _NEXT_STEP = (
-    "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check the manager's backups token."
+    "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check that its firewall admits the"
+    " manager. After a change of that host or its token, run the playbook lossless.mysql_ha.backup."
 )
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import os
 import re
 import urllib.parse
 from typing import Any, Mapping, Optional
@@ -18,6 +19,7 @@ from ..failover.plan import NEVER, TO_REMAINING
 from ..server.session import Login
 from ..server.state import Member
 from . import hook_template, verdict
+from .backup_hosts import BackupHost, registered
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
 from .readiness import WAKE_AFTER
 from .verdict import PartitionThreshold, Timing
@@ -49,20 +51,6 @@ class Hook:
     ca: str = ""
     attempts: int = 1
     outcomes: tuple[str, ...] = ()
-
-
-@dataclasses.dataclass(frozen=True)
-class BackupHost:
-    """The catalogue service of a cluster's backup host. ``ca``: the CA file for HTTPS; None: the system's CAs."""
-
-    url: str
-    token: str = dataclasses.field(repr=False)
-    ca: Optional[str] = None
-
-    @property
-    def name(self) -> str:
-        """Return the host and port, for messages."""
-        return urllib.parse.urlsplit(self.url).netloc
 
 
 @dataclasses.dataclass(frozen=True)
@@ -203,9 +191,16 @@ _DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 def load(path: str) -> Config:
     """Read and validate the configuration file and the password files that it names.
 
+    A cluster without the key ``backups`` gets the backup host that the playbooks registered.
+
     :raises HaError: ``config_unreadable``, ``config_not_private``, or ``config_invalid`` with the line number.
     """
-    return parse(read_private(path, _CREATE_HINT), path)
+    found = parse(read_private(path, _CREATE_HINT), path)
+    clusters = tuple(
+        dataclasses.replace(cluster, backups=cluster.backups or registered(os.path.dirname(path), cluster.name))
+        for cluster in found.clusters
+    )
+    return dataclasses.replace(found, clusters=clusters)
 
 
 def parse(text: str, path: str = PATH) -> Config:

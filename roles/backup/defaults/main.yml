@@ -34,6 +34,8 @@ backup_verification_exclude: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_con
 backup_verification_assertions: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_assertions') }}"
 
 # --- the catalogue service, for managers ---
+backup_https_address: "{{ '' if backup_listen_address == '127.0.0.1' else backup_listen_address }}"
+backup_https_port: 8308
 backup_listen_address: 127.0.0.1
 backup_listen_port: 8307
 backup_token: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_token') }}"

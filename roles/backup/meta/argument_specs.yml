@@ -122,18 +122,26 @@ argument_specs:
           - Business assertions that must hold on the copy and on the primary; see docs/consistency-assertions.md.
         type: list
         elements: dict
+      backup_https_address:
+        description:
+          - The listen address of the catalogue's HTTPS endpoint, which the managers poll. Empty means all addresses;
+            the managers then connect to C(mysql_ha_address). If you changed O(backup_listen_address), that is the default.
+        type: str
+      backup_https_port:
+        description:
+          - The port of the catalogue's HTTPS endpoint. V(0) disables it.
+        type: int
       backup_listen_address:
         description:
-          - The listen address of the catalogue service. It uses plain HTTP; for managers on other hosts, put a TLS
-            proxy in front of it.
+          - The listen address of the catalogue's plain HTTP endpoint, for your own tools or a TLS proxy.
         type: str
       backup_listen_port:
         description:
-          - The port of the catalogue service.
+          - The port of the catalogue's plain HTTP endpoint.
         type: int
       backup_token:
         description:
-          - The token that grants read access to the catalogue, and nothing else. Empty disables the catalogue service.
+          - The token that grants read access to the catalogue, and nothing else. Empty disables the plain HTTP endpoint.
         type: str
         no_log: true
       backup_offsite_remote:

@@ -1,4 +1,7 @@
 ---
+- name: Services | Create the credentials of the catalogue
+  ansible.builtin.include_tasks: catalogue.yml
+
 # The program validates its configuration before the old file is replaced. No password reaches the output: diff is off,
 # and the loop items are only names.
 - name: Services | Write the configuration files

@@ -14,10 +14,11 @@
 - name: Services | Start or stop the catalogue service
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-catalogue.service
-    state: "{{ __backup_catalogue if backup_token else 'stopped' }}"
-    enabled: "{{ backup_token != '' }}"
+    state: "{{ __backup_catalogue if __backup_serves_catalogue else 'stopped' }}"
+    enabled: "{{ __backup_serves_catalogue }}"
   vars:
-    __backup_catalogue: "{{ 'restarted' if __backup_changed | intersect(['catalogue.service', 'catalogue']) else 'started' }}"
+    __backup_catalogue: >-
+      {{ 'restarted' if __backup_changed | intersect(['catalogue.service', 'catalogue']) or __backup_registered is changed else 'started' }}
 
 - name: Services | Enable the retention timer
   ansible.builtin.systemd_service:

@@ -1,6 +1,7 @@
 ---
 __backup_python: /usr/bin/python3
 __backup_packages:
+  - openssl
   - python3
   - python3-cryptography
   - python3-pymysql

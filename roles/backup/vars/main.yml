@@ -62,7 +62,19 @@ __backup_removal_file:
   keep_fulls: "{{ backup_keep_fulls | int }}"
 __backup_catalogue_file: >-
   {{ __backup_removal_file | combine({'listen_address': backup_listen_address, 'listen_port': backup_listen_port | int,
-     'token': backup_token}) }}
+     'token': backup_token, 'https': __backup_https if backup_https_port | int else {}}) }}
+__backup_https:
+  address: "{{ backup_https_address }}"
+  port: "{{ backup_https_port | int }}"
+  certificate: "{{ __backup_configuration }}/catalogue-cert.pem"
+  key: "{{ __backup_configuration }}/catalogue-key.pem"
+  token_file: "{{ __backup_configuration }}/catalogue.token"
+__backup_https_host: >-
+  {{ lookup('lossless.mysql_ha.value', 'mysql_ha_address') if backup_https_address in ['', '0.0.0.0', '::'] else backup_https_address }}
+__backup_https_url: >-
+  {{ 'https://' ~ ('[' ~ __backup_https_host ~ ']' if ':' in __backup_https_host else __backup_https_host) ~ ':' ~ backup_https_port | int
+     if backup_https_port | int else '' }}
+__backup_serves_catalogue: "{{ backup_token != '' or backup_https_port | int > 0 }}"
 __backup_full_files: >-
   {%- set found = {} -%}
   {%- for full in __backup_fulls -%}

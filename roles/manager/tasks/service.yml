@@ -81,40 +81,13 @@
     daemon_reload: true
   when: __manager_unit_written is changed  # noqa: no-handler - has to be before the start, not at the end of the play
 
-- name: Service | List the manager's program and configuration files
-  ansible.builtin.find:
-    paths:
-      - "{{ __manager_library }}"
-      - "{{ __manager_config | dirname }}"
-      - /etc/systemd/system
-    patterns:
-      - "*.py"
-      - "{{ __manager_config | basename }}"
-      - "{{ __manager_unit }}.service"
-    recurse: true
-  register: __manager_files
+- name: Service | Register the backup host
+  ansible.builtin.include_tasks: register_backup_host.yml
 
-# Never restart a manager during a failover. Status -1 means that the manager is not running.
-- name: Service | Wait until no failover is in progress
-  ansible.builtin.uri:
-    url: http://localhost/health
-    unix_socket: "{{ __manager_socket }}"
-    status_code: [-1, 200, 503]
-  register: __manager_said
-  until: __manager_said.status == -1 or __manager_said.json.acting == 0
-  retries: "{{ manager_start_timeout | int }}"
-  delay: 1
-  changed_when: false
-  check_mode: false
+- name: Service | Set the owner of the registrations
+  ansible.builtin.include_tasks: own_backup_hosts.yml
 
-- name: Service | Start the manager, or restart it if its files changed
-  ansible.builtin.systemd_service:
-    name: "{{ __manager_unit }}"
-    state: "{{ 'restarted' if __manager_said.status != -1 and __manager_outdated else 'started' }}"
-    enabled: true
-  throttle: 1
-  when: not (ansible_check_mode and __manager_unit_written is changed)  # systemd may not know it yet
+- name: Service | Start or restart the manager
+  ansible.builtin.include_tasks: restart.yml
   vars:
-    __manager_outdated: >-
-      {{ (__manager_said.json.started_at | default(0) | float)
-         < (__manager_files.files | map(attribute='ctime') | max | float) }}
+    __manager_starts: "{{ not (ansible_check_mode and __manager_unit_written is changed) }}"  # systemd may not know it yet

@@ -23,3 +23,13 @@ __manager_whole: >-
   {%- set _ = found.append(__manager_base | combine(defaults, cluster, recursive=true)) -%}
   {%- endfor -%}
   {{ found }}
+
+# The registration of each cluster's first backup host, by cluster. A loopback URL is of no use on another host.
+__manager_backup_hosts: >-
+  {%- set found = {} -%}
+  {%- for each in __manager_registrations.results | default([]) | selectattr('content', 'defined') | reverse -%}
+  {%- set entry = each.content | b64decode | from_json -%}
+  {%- set elsewhere = each.__manager_item != inventory_hostname and entry.url is match('https://(127[.]|localhost:|.::1.:)') -%}
+  {%- set _ = found.update({entry.cluster: {'cluster': entry.cluster} if elsewhere else entry}) -%}
+  {%- endfor -%}
+  {{ found }}

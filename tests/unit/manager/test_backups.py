@@ -26,7 +26,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import an
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import catalogue as backup_catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import backups as asking
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import BackupHost, ClusterConfig, parse
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.backup_hosts import BackupHost
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, parse
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import (
     backup_status,
     cli,

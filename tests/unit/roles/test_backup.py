@@ -34,7 +34,22 @@ def test_retention_gets_no_secret_and_catalogue_only_the_token() -> None:
     assert len({owners["catalogue"], owners["removal"], variable("backup", "__backup_user")}) == 3
     assert set(owners) == {"catalogue", "removal"}
     assert "canary" not in json.dumps(files["removal"]) and "key" not in json.dumps(files["removal"])
+    assert files["catalogue"]["https"].pop("key").endswith("/catalogue-key.pem"), "only its own TLS key"
     assert json.dumps(files["catalogue"]).count("canary") == 1 and "key" not in json.dumps(files["catalogue"])
+
+
+@pytest.mark.parametrize(
+    ("given", "url"),
+    [
+        ({"mysql_ha_address": "10.0.0.30"}, "https://10.0.0.30:8308"),
+        ({"mysql_ha_address": "fd00::30", "backup_https_port": "9000"}, "https://[fd00::30]:9000"),
+        ({"mysql_ha_address": "b1.example", "backup_listen_address": "0.0.0.0"}, "https://b1.example:8308"),
+        ({"mysql_ha_address": "b1.example", "backup_listen_address": "10.1.0.30"}, "https://10.1.0.30:8308"),
+        ({"backup_https_port": 0}, ""),
+    ],
+)
+def test_managers_are_given_the_address_that_the_catalogue_listens_on(given: dict[str, Any], url: str) -> None:
+    assert variable("backup", "__backup_https_url", **given) == url
 
 
 def test_schedule_keys_override_role_defaults() -> None:

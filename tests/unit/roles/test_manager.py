@@ -149,7 +149,7 @@ def test_failover_journal_directory_is_shared_before_the_manager_starts() -> Non
     made, fixed = (t["ansible.builtin.file"] for t in mine)
     assert (made["owner"], made["group"], made["mode"]) == ("root", "{{ __manager_user }}", "02770")
     assert fixed["recurse"] and fixed["follow"] is False and fixed["group"] == "{{ __manager_user }}"
-    started = next(n for n, t in enumerate(tasks) if "Start the manager" in t["name"])
+    started = next(n for n, t in enumerate(tasks) if t.get("ansible.builtin.include_tasks") == "restart.yml")
     assert tasks.index(mine[1]) < started
 
 

@@ -84,6 +84,7 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
         window.get("mend") if state == BROKEN else "",
         _UNREACHABLE_HINT if unreachable else "",
         _OFFSITE_HINT if lacks_copies else "",
+        _VERIFICATION_HINT if failed_verifications(data) else "",
     ]
     steps += [each.get("next_step") for each in (*failed_schedules(data), *damages)]
     return BackupStatus(
@@ -106,8 +107,10 @@ def _needs_operator(window: Fields, state: str) -> bool:
 
 _UNREACHABLE_HINT = (
     "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check that the manager can reach it."
+    " If that host was replaced, run the playbook lossless.mysql_ha.backup."
 )
 _OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u 'lossless-mysql-ha-offsite*' on the backup host."
+_VERIFICATION_HINT = "For the remedy, run journalctl -u 'lossless-mysql-ha-verification@*' on the backup host."
 
 
 def _capitalize(value: Any) -> str:

@@ -286,7 +286,7 @@ def backups(clusters: Mapping[str, member_status.Fields], now: float, pen: Style
     for name in sorted(clusters, key=formatting.natural):
         assessment = backup_status.assess_backups(clusters[name], now)
         if assessment is None:
-            lines.append(f"{clean(name)}  no backup host is configured: see docs/backup-catalogue.md")
+            lines.append(f"{clean(name)}  no backup host is configured: run the playbook lossless.mysql_ha.backup")
             continue
         has_problem = assessment.attention or assessment.state == backup_status.BROKEN
         level = (

@@ -1,0 +1,40 @@
+---
+# Restarts a running manager whose files changed. Variable: __manager_starts, whether to start one that is stopped.
+- name: Service | List the manager's program and configuration files
+  ansible.builtin.find:
+    paths:
+      - "{{ __manager_library }}"
+      - "{{ __manager_config | dirname }}"
+      - /etc/systemd/system
+    patterns:
+      - "*.py"
+      - "{{ __manager_config | basename }}"
+      - "{{ __manager_unit }}.service"
+      - backup-host.*.json
+    recurse: true
+  register: __manager_files
+
+# Never restart a manager during a failover. Status -1 means that the manager is not running.
+- name: Service | Wait until no failover is in progress
+  ansible.builtin.uri:
+    url: http://localhost/health
+    unix_socket: "{{ __manager_socket }}"
+    status_code: [-1, 200, 503]
+  register: __manager_said
+  until: __manager_said.status == -1 or __manager_said.json.acting == 0
+  retries: "{{ manager_start_timeout | int }}"
+  delay: 1
+  changed_when: false
+  check_mode: false
+
+- name: Service | Start the manager, or restart it if its files changed
+  ansible.builtin.systemd_service:
+    name: "{{ __manager_unit }}"
+    state: "{{ 'restarted' if __manager_said.status != -1 and __manager_outdated else 'started' }}"
+    enabled: "{{ __manager_starts or omit }}"
+  throttle: 1
+  when: __manager_starts or __manager_said.status != -1
+  vars:
+    __manager_outdated: >-
+      {{ (__manager_said.json.started_at | default(0) | float)
+         < (__manager_files.files | map(attribute='ctime') | max | float) }}
