@@ -25,6 +25,7 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..restore import catch_up
 from ..restore import run as restoring
+from ..restore.fallback import is_host_error
 from ..restore.instance import RestoredCopy
 from ..restore.plan import LOADERS, PROGRAMS, missing_programs
 from ..restore.plan import RestoreSpec as Target
@@ -33,13 +34,15 @@ from ..server.session import Login, Session
 from ..server.state import Member
 from ..topology.diagnose import primary_of_record
 from ..topology.observe import Members
-from . import definitions
+from . import advice, definitions
 from .rotation import next_backup
 
 COPY = "restored copy"
 _OBSERVE_TIMEOUT = 10.0
-_HOST_ERRORS = frozenset({"restore_place_unusable", "restore_place_taken", "own_server_failed"})
-"""Errors caused by this host, which do not indicate a bad backup."""
+_HOST_ERRORS = frozenset(
+    {"own_server_failed", "stored_key_missing", "stored_key_wrong", "zstd_missing", "cryptography_missing"}
+)
+"""Errors of this host's programs and configuration, which do not indicate a bad backup."""
 
 Logger = Callable[[str], None]
 
@@ -118,7 +121,8 @@ def _choose_backup(repository: Repository, request: Request) -> FullBackup:
             "backup_unknown" if request.backup else "no_backup",
             f"there is no full backup {request.backup}".rstrip() + " that can be restored",
             evidence={"directory": request.directory},
-            next_step="List the backups with mysql-ha backups. Take one, or download one from the off-site copy.",
+            next_step="Set mysql_ha_verify_backup to one that mysql-ha backups lists, or take one on the backup host:"
+            " systemctl start lossless-mysql-ha-full@clone.",
         )
     return found
 
@@ -137,7 +141,12 @@ def _exclusive_lock(into: str) -> Iterator[None]:
             next_step="Wait for it to finish.",
         ) from error
     except OSError as error:
-        raise HaError("restore_place_unusable", f"{path}: {error.strerror}", evidence={"directory": into}) from error
+        raise HaError(
+            "restore_place_unusable",
+            f"{path}: {error.strerror}",
+            evidence={"directory": into},
+            next_step=advice.UNUSABLE_DIRECTORY,
+        ) from error
     try:
         yield
     finally:
@@ -183,15 +192,14 @@ class _Run:
             compared = self._restore_and_compare()
             self._tried = formatting.passed(compared)
             if not self._tried:
-                verdict, next_step = (
-                    formatting.headline(compared) + definitions.summary(compared),
-                    formatting.advice(compared),
-                )
+                verdict = formatting.headline(compared) + definitions.summary(compared)
+                next_step = advice.after_comparison(compared, self._full.manifest)
+                compared = advice.replace_advice(compared, next_step)
                 self._tried = formatting.severity_rank(compared["verdict"]) >= formatting.severity_rank(
                     findings.SCHEMA_DIFFERS
                 )
         except HaError as error:
-            verdict, next_step = f"{error.message} [{error.code}]", error.next_step
+            verdict, next_step = f"{error.message} [{error.code}]", advice.after_error(error, conclusive=self._tried)
         finally:
             self._tear_down()
         counts = (compared or {}).get("counts", {})
@@ -244,7 +252,7 @@ class _Run:
         try:
             self._restored = restoring.restore(restore_request, self._on_progress)
         except HaError as error:
-            self._tried = error.code not in _HOST_ERRORS
+            self._tried = error.code not in _HOST_ERRORS and not is_host_error(error)
             raise
         self._tried = False
         self._reached = GtidSet.parse(self._restored["gtid_executed"])

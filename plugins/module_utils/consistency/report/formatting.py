@@ -243,7 +243,9 @@ def _describe_differences(copies: Sequence[Finding]) -> str:
 
 
 def advice(report: Fields) -> str:
-    """Return the recommended action; empty for a pass."""
+    """Return the recommended action; empty for a pass. A report that is not about replicas brings its own."""
+    if report.get("advice"):
+        return str(report["advice"])
     every = [each for each in found(report) if each.counts]
     differing = [each for each in every if severity_rank(each.verdict) >= severity_rank(SCHEMA_DIFFERS)]
     copies = sorted({each.on for each in differing if each.about != ASSERTION})
