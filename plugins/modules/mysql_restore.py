@@ -12,7 +12,7 @@ short_description: Point-in-time recovery (PITR) of a cluster into a separate se
 version_added: 0.2.0
 description:
   - >-
-    Restores the full backup that reaches the target fastest, then replays the archived binlogs up to a point in time
+    Restores a full backup, preferably a recent verified one, then replays the archived binlogs up to a point in time
     or a GTID. It verifies that the result has exactly the expected GTID set.
   - >-
     The restored copy is an isolated server on the backup host. It accepts only socket connections, opens none, has no
@@ -21,7 +21,7 @@ description:
 options:
   state:
     description:
-      - V(present) restores and starts the copy.
+      - V(present) restores and starts the copy. A stopped copy of the same request is started as it is.
       - V(absent) stops and removes it.
     type: str
     choices: [present, absent]
@@ -37,7 +37,7 @@ options:
     description:
       - >-
         Restore everything committed up to this time, such as V(2026-12-23 14:00:00) (UTC) or
-        V(2026-12-23 14:00:00.250+01:00).
+        V(2026-12-23 14:00:00.250+01:00). Other unambiguous formats are accepted too; see C(docs/restore.md).
       - Without O(until), O(through) or O(before), everything available is restored.
     type: str
   through:
@@ -77,7 +77,7 @@ options:
     default: []
   backup:
     description:
-      - Name of the full backup to start from. By default it is chosen automatically.
+      - Name of the full backup to start from. By default one is chosen, and if it fails, the next is tried.
     type: str
   replay:
     description:
@@ -135,6 +135,7 @@ restored:
     - C(inexact) lists the tables of a dump in which some value differs from the source, such as a rounded FLOAT.
     - C(definitions) has a sentence for each definition in a dump that differs from the source, or may.
     - C(ends_early) gives the reason why a restore without a target lacks later transactions, such as a binlog gap.
+    - C(warnings) names the backups that were skipped and why, and says if the one used had failed verification.
     - C(tables) lists the tables of a partial copy, and is otherwise empty.
     - >-
       C(prepared_xa) lists the XIDs of the XA transactions that are prepared in the copy, as C(XA COMMIT) takes them.
@@ -161,6 +162,7 @@ restored:
     inexact: []
     definitions: []
     ends_early: ""
+    warnings: []
     accounts_failed: 0
     prepared_xa: []
     prepared_xa_missing: []
@@ -250,6 +252,7 @@ def work(params, check_mode, warn):
             workers=params["workers"],
             program=params["program"] or "",
             timeouts=run.Timeouts(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
+            start_stopped=True,
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -64,7 +64,7 @@ class Repository:
                 "repository_missing",
                 f"{directory} holds no repository",
                 evidence=evidence,
-                next_step="Use the directory set in backup_directory, or run the backup role first.",
+                next_step="Set mysql_ha_backup_directory to the repository, or run the playbook backup first.",
             )
         evidence.update(cluster=str(found["cluster"]), wanted=cluster)
         if int(found["format"]) > FORMAT:

@@ -46,7 +46,8 @@ class BackupFiles:
                 "stored_damaged",
                 f"{path}: {why}",
                 evidence={"file": path},
-                next_step="Download its off-site copy, or choose an older full backup (mysql_ha_restore_backup).",
+                next_step="Download its off-site copy (docs/backup-offsite.md), or use another full backup"
+                " (mysql_ha_restore_backup).",
             )
 
     def pieces(self, file: File) -> Iterator[bytes]:

@@ -9,20 +9,18 @@ from ..backup.contents import Contents, FullBackup
 from ..backup.coverage import ArchivedBinlog
 from ..backup.manifest import PHYSICAL
 from ..clone.predicted_donor import PredictedDonor
-from ..gtid import EMPTY, union
+from ..gtid import EMPTY
+from .backup_choice import by_preference, final_gtids, suits_donor
 
 
 def newest_physical_backup(fulls: Sequence[FullBackup], name: str = "") -> str:
-    """Return the name of the newest usable physical backup; empty if there is none.
+    """Return the name of the best recent physical backup for a donor; empty if there is none.
 
-    A dump does not qualify: of the ``mysql`` schema it holds only accounts and stored programs.
-
-    :param name: consider only this backup.
+    :param name: consider only this backup, even if it failed verification.
     """
-    usable = [
-        full for full in fulls if full.manifest.method in PHYSICAL and not full.problem and name in ("", full.name)
-    ]
-    return max(usable, key=lambda full: full.manifest.finished_at).name if usable else ""
+    usable = [full for full in fulls if full.manifest.method in PHYSICAL and not full.problem]
+    suitable = [full for full in usable if (full.name == name if name else suits_donor(full))]
+    return by_preference(suitable)[0].name if suitable else ""
 
 
 def predict_donor(contents: Contents, name: str, version: str) -> PredictedDonor:
@@ -32,9 +30,5 @@ def predict_donor(contents: Contents, name: str, version: str) -> PredictedDonor
     """
     full = next(full for full in contents.fulls if full.name == name)
     received = contents.status.durable if contents.status else EMPTY
-    after = union(
-        (received if each.entry is None else each.entry.gtids) - each.without
-        for each in ArchivedBinlog(contents).path(full)
-    )
-    about = full.manifest
-    return PredictedDonor(version, about.gtids | after, about.data_size, about.settings)
+    gtids = final_gtids(full, ArchivedBinlog(contents), received)
+    return PredictedDonor(version, gtids, full.manifest.data_size, full.manifest.settings)

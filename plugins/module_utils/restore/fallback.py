@@ -70,6 +70,8 @@ def _may_be_the_backup(failure: Failure) -> bool:
     error = failure.error
     if is_host_error(error):
         return False
+    if error.code == "restore_unreachable":
+        return "backup" in error.evidence
     if error.code == "own_server_failed":
         # A dump is loaded into an empty server, whose start does not depend on the backup.
         return failure.plan.full.method in PHYSICAL and error.evidence.get("exit") is not None

@@ -16,6 +16,7 @@ from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..server.dialect import version_tuple
 from ..units import format_size
+from .backup_choice import by_preference, failed_verification, reaching_furthest, suits_donor, verification_warnings
 from .target import Before, Moment, Newest, Target, Through
 from .timeline_choice import choose_timeline
 
@@ -23,7 +24,6 @@ LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: "myloader", M
 """The program, besides mysqld, that loads a backup of each method."""
 _CLIENT = "mysql"
 """Loads the accounts and stored programs that mydumper does not write."""
-_FASTEST = (CLONE, XTRABACKUP, MYDUMPER, MYSQLDUMP)
 RELAY_LOGS, MYSQLBINLOG = "relay_logs", "mysqlbinlog"
 """The methods of replaying the archived binlogs."""
 PROGRAMS = (_CLIENT, "myloader", MYSQLBINLOG)
@@ -59,14 +59,16 @@ class HostFacts:
 class RestoreSpec:
     """What to restore.
 
-    :param backup: name of the full backup; empty for the newest one that this host can load.
+    :param backup: name of the full backup; empty to have one chosen: see ``backup_choice``.
     :param timeline: 0 for the one that contains the target, or without a target the current one.
+    :param for_donor: choose only among physical backups that did not fail verification.
     """
 
     target: Target
     backup: str = ""
     replay: str = RELAY_LOGS
     timeline: int = 0
+    for_donor: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,7 +77,8 @@ class RestorePlan:
 
     ``files``: all archived binlogs after the backup; they are read until the target is reached. ``ends_early``: for a
     restore of the latest state, why they do not reach the present. ``skipped``: transactions after the backup that are
-    empty on this timeline.
+    empty on this timeline. ``warnings``: about backups that failed verification. ``fallbacks``: plans that reach the
+    same state from other backups, the best first.
     """
 
     full: Manifest
@@ -83,6 +86,8 @@ class RestorePlan:
     ends_early: str = ""
     timeline: int = 1
     skipped: GtidSet = EMPTY
+    warnings: tuple[str, ...] = ()
+    fallbacks: tuple[RestorePlan, ...] = dataclasses.field(default=(), repr=False)
 
     @property
     def sentence(self) -> str:
@@ -103,6 +108,8 @@ def decide(
         return Refusal((timeline,))
     stream = ArchivedBinlog(contents, timeline)
     usable = [full for full in contents.fulls if not full.problem and stream.serves(full)]
+    if spec.for_donor and not spec.backup:
+        usable = [full for full in usable if suits_donor(full)]
     named = [full for full in usable if spec.backup in ("", full.name)]
     reaches = {full.name: stream.reach(full) for full in named}
     received = contents.status.durable if contents.status else EMPTY
@@ -113,21 +120,35 @@ def decide(
         return Refusal(
             (_other_timeline_reason(contents, spec, stream) or _unreachable_reason(contents, spec, reaches),)
         )
-    best = max(candidates, key=lambda full: (not without & full.manifest.gtids, _rank(full, host)))
-    ends_early = reaches[best.name].why if isinstance(spec.target, Newest) else ""
-    skipped = stream.lineage.skipped(timeline) - best.manifest.gtids
-    found = RestorePlan(best.manifest, stream.path(best), ends_early, timeline, skipped)
-    reasons = tuple(_refusal_reasons(found, contents, spec, host))
-    return Refusal(reasons) if reasons else found
+    candidates = [full for full in candidates if not without & full.manifest.gtids] or candidates
+    if isinstance(spec.target, Newest):
+        candidates = reaching_furthest(candidates, stream, received)
+    ordered = by_preference(candidates)
+    plans = [
+        RestorePlan(
+            full.manifest,
+            stream.path(full),
+            reaches[full.name].why if isinstance(spec.target, Newest) else "",
+            timeline,
+            stream.lineage.skipped(timeline) - full.manifest.gtids,
+            verification_warnings(full, candidates),
+        )
+        for full in ordered
+    ]
+    return _first_possible(ordered, plans, [tuple(_refusal_reasons(plan, contents, spec, host)) for plan in plans])
 
 
-def _rank(full: FullBackup, host: HostFacts) -> tuple[bool, float, int]:
-    """Rank a backup: loadable on this host first, then the newest, then the fastest method."""
-    return (
-        not missing_programs(full.manifest.method, host.loaders) and _can_upgrade(host.mysqld, full.manifest),
-        full.manifest.finished_at,
-        -_FASTEST.index(full.manifest.method),
-    )
+def _first_possible(
+    fulls: Sequence[FullBackup], plans: Sequence[RestorePlan], reasons: Sequence[tuple[Reason, ...]]
+) -> Union[RestorePlan, Refusal]:
+    """Return the first plan without reasons against it, with the others as its fallbacks.
+
+    What this host lacks for a good backup is refused rather than avoided with a backup that failed verification.
+    """
+    possible = [number for number, against in enumerate(reasons) if not against]
+    if not possible or (failed_verification(fulls[possible[0]]) and not failed_verification(fulls[0])):
+        return Refusal(reasons[0])
+    return dataclasses.replace(plans[possible[0]], fallbacks=tuple(plans[number] for number in possible[1:]))
 
 
 def _can_upgrade(mysqld: str, full: Manifest) -> bool:
@@ -199,11 +220,14 @@ def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[
             "backup_unknown",
             f"there is no full backup {spec.backup} that can be restored",
             {"backup": spec.backup, "there": known},
-            "Choose one that mysql-ha backups lists, or omit the backup to have one chosen.",
+            "Set mysql_ha_restore_backup to one that mysql-ha backups lists, or omit it to have one chosen.",
         )
     if not reaches:
         return Reason(
-            "no_backup", "there is no full backup that can be restored", {}, "Download one from the off-site copy."
+            "no_backup",
+            "there is no full backup that can be restored",
+            {},
+            "Check mysql_ha_backup_directory, or download the off-site copy: see docs/backup-offsite.md.",
         )
     if isinstance(target, Moment):
         moment = target.at / 1e6
@@ -218,14 +242,14 @@ def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[
             "restore_unreachable",
             f"{utc(moment)} cannot be restored{f': {why}' if why else ''}; the nearest restorable time is {nearest}",
             {"wanted": moment, "before": before, "after": after},
-            "Choose a suggested time. mysql-ha backups shows the whole PITR window.",
+            "Set mysql_ha_restore_until to a suggested time. mysql-ha backups shows the whole PITR window.",
         )
     gtid = target.gtid if isinstance(target, (Through, Before)) else ""
     return Reason(
         "restore_unreachable",
         f"cannot restore to {gtid}: no older full backup has continuous archived binlogs up to it",
         {"gtid": str(gtid)},
-        "Give a point in time instead; mysql-ha backups shows the PITR window.",
+        "Give a time instead (mysql_ha_restore_until); mysql-ha backups shows the PITR window.",
     )
 
 
@@ -242,7 +266,8 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             "versions_differ",
             f"this host has mysqld {host.mysqld}, which is too new for a backup of {full.server_version}",
             {"here": host.mysqld, "backup": full.server_version},
-            "Install a release of the backup's series or the next series on this host, or choose a logical backup.",
+            "Install a release of the backup's series or the next series on this host, or name a dump in"
+            " mysql_ha_restore_backup.",
         )
     elif version_tuple(host.mysqld) < version_tuple(newest):
         yield Reason(
@@ -257,18 +282,21 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             "backup_program_missing",
             f"this host has no {missing}, which is required to load a {full.method} backup",
             {"program": missing},
-            "Install it, or choose a backup taken by clone.",
+            "Install it, or name a backup taken by clone in mysql_ha_restore_backup.",
         )
     if spec.replay == MYSQLBINLOG and not {MYSQLBINLOG, _CLIENT} <= host.loaders:
         yield Reason(
             "backup_program_missing",
             f"replay with {MYSQLBINLOG} needs both {MYSQLBINLOG} and {_CLIENT}, and at least one is not installed",
             {"program": MYSQLBINLOG},
-            f"Install them, or use the replay method {RELAY_LOGS}.",
+            f"Install them, or set mysql_ha_restore_replay={RELAY_LOGS}.",
         )
     if full.encrypted and not host.has_key:
         yield Reason(
-            "stored_key_missing", f"{full.name} is encrypted", {}, "Give the encryption key file (option key_file)."
+            "stored_key_missing",
+            f"{full.name} is encrypted",
+            {},
+            "Set backup_key_file (module option key_file) to the path of its key on the backup host.",
         )
     received = contents.status.position if contents.status else 0
     logs = sum(received if passage.entry is None else passage.entry.size for passage in files)
@@ -281,7 +309,7 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             f"not enough disk space: {format_size(host.free)} free, {format_size(needed)} needed for"
             f" {format_size(data)} of data, {format_size(logs)} of binlogs and {format_size(REDO)} of redo log",
             {"free": host.free, "needed": needed},
-            "Choose a larger file system (option into) or a newer backup.",
+            "Free disk space, or restore to a larger file system: -e mysql_ha_restore_into=/mnt/large/restored/copy.",
         )
 
 

@@ -139,8 +139,8 @@ class RelayLogs:
                 "stored_damaged",
                 f"{path} is corrupt: its checksum does not match the binlog that the source sent",
                 evidence={"file": path},
-                next_step="Locate the damage with mysql_binlog_stream (state verified). Download the file from the"
-                " off-site copy.",
+                next_step="Download its off-site copy (docs/backup-offsite.md), or end the restore before this file"
+                " with mysql_ha_restore_until.",
             )
         self._files.append(target)
         self.size += cut.keep_bytes

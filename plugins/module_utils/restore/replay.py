@@ -174,7 +174,9 @@ def _raise_errors(session: Session, within: float) -> None:
                 "replay_failed",
                 f"cannot apply transaction {gtid or 'unknown'}: {row['message']}",
                 evidence={"gtid": gtid, "errno": int(row["number"])},
-                next_step="Choose a backup taken by clone, or install tzdata and mysql_tzinfo_to_sql on this host."
+                next_step="Name a backup taken by clone in mysql_ha_restore_backup, or install tzdata and"
+                " mysql_tzinfo_to_sql on this host."
                 if _NO_SUCH_ZONE in str(row["message"])
-                else "If it depends on a skipped transaction, skip it too or end the restore before it.",
+                else "If it depends on a skipped transaction, add it to mysql_ha_restore_without. Otherwise end the"
+                " restore before it with mysql_ha_restore_before.",
             )

@@ -33,6 +33,7 @@ class Request:
     :param tables: the only tables needed. They are restored on their own if possible; otherwise everything is.
     :param workers: number of applier threads and of reader threads.
     :param program: path of mysqld, if it is not found by name.
+    :param start_stopped: without a target, start the stopped copy of an earlier run although it may be outdated.
     """
 
     directory: str
@@ -45,6 +46,7 @@ class Request:
     workers: int = 4
     program: str = ""
     timeouts: Timeouts = Timeouts()
+    start_stopped: bool = False
 
     @property
     def asked(self) -> dict[str, Any]:

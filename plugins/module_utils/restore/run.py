@@ -35,6 +35,9 @@ __all__ = [
     "restore",
 ]
 
+_REMOVE = "remove it: run the playbook point_in_time with -e mysql_ha_restore_state=absent"
+_ELSEWHERE = "choose another directory with mysql_ha_restore_into"
+
 
 def plan(request: Request) -> RestorePlan:
     """Return the restore plan without running it.
@@ -62,10 +65,15 @@ def find_existing_copy(request: Request, *, check_only: bool = False) -> Optiona
     metadata = copy.metadata()
     if metadata is None:
         return None
-    if not _satisfies(metadata, request) or isinstance(request.spec.target, Newest):
+    # The latest state moves on. Only a stopped copy of it is reused, and only where that was asked for.
+    outdated = isinstance(request.spec.target, Newest) and not (request.start_stopped and not copy.pid)
+    if not _satisfies(metadata, request) or outdated:
         raise _directory_in_use_error(request, metadata)
     if not check_only:
         copy.start(programs.find(request.program or "mysqld"), metadata["options"], within=request.timeouts.start)
+    if isinstance(request.spec.target, Newest):
+        note = f"this is the existing copy as of {metadata['moment']}; for a later state, first {_REMOVE}"
+        return {**metadata, "warnings": [*metadata.get("warnings", ()), note]}
     return metadata
 
 
@@ -79,11 +87,15 @@ def _satisfies(metadata: Mapping[str, Any], request: Request) -> bool:
 
 def _directory_in_use_error(request: Request, metadata: Mapping[str, Any]) -> HaError:
     part = f" (only {', '.join(metadata['tables'])})" if metadata.get("tables") else ""
+    if RestoredCopy(request.into).pid:
+        use = f"It is running; connect with mysql --defaults-file={metadata.get('login')} as its owner."
+    else:
+        use = "It is stopped; to start it, repeat the command that restored it."
     return HaError(
         "restore_place_taken",
         f"{request.into} already holds a copy of {metadata.get('cluster')}{part} as of {metadata.get('moment')}",
         evidence={"directory": request.into, "asked": metadata.get("asked")},
-        next_step="Remove it with state absent if it is no longer needed, or choose another directory (option into).",
+        next_step=f"{use} To restore anew, {_ELSEWHERE}, or {_REMOVE}.",
     )
 
 
@@ -106,8 +118,7 @@ def _translate_os_errors(request: Request) -> Iterator[None]:
             "restore_place_unusable",
             f"{error.filename or request.into}: {error.strerror}",
             evidence={"directory": request.into, "errno": error.errno},
-            next_step="Free disk space, or choose another directory that this user can write to (option into). Then"
-            " restore again.",
+            next_step=f"Free disk space or correct the permissions, or {_ELSEWHERE}. Then restore again.",
         ) from error
 
 
@@ -121,9 +132,10 @@ class Report:
 
     @property
     def warnings(self) -> list[str]:
-        """Return the ways in which the copy differs from the original data."""
+        """Return the backups that were skipped, and the ways in which the copy differs from the original data."""
         metadata = self.values.get("restored", {})
-        found = [
+        found = list(metadata.get("warnings", ()))
+        found += [
             f"{name}: some values in the dump differ from the source; a backup taken by clone is exact"
             for name in metadata.get("inexact", ())
         ]
@@ -144,15 +156,16 @@ def report(
 
     :raises HaError: see ``restore``.
     """
+    was_running = bool(RestoredCopy(request.into).pid)
     existing = None if under_way else find_existing_copy(request, check_only=check_only)
     if check_only:
         with _translate_os_errors(request):
             plan_lines = (
                 [f"{request.into} already holds this copy"] if existing else RestoreJob(request).describe_plan()
             )
-        return Report(existing is None, {"plan": plan_lines, "restored": {}, **_finished("")})
+        return Report(existing is None or not was_running, {"plan": plan_lines, "restored": {}, **_finished("")})
     if existing is not None:
-        return Report(False, {"restored": existing, **_finished("")})
+        return Report(not was_running, {"restored": existing, **_finished("")})
     if not pause_after:
         return Report(True, {"restored": restore(request, lambda _line: None), **_finished("")})
     with _translate_os_errors(request):

@@ -72,7 +72,7 @@ def expand_gtids(texts: Iterable[str]) -> tuple[Gtid, ...]:
         raise HaError(
             "restore_target_unclear",
             f"cannot skip {len(found)} transactions: the maximum is {_MAX_SKIPPED}",
-            next_step="End the restore before them (option before), or restore less.",
+            next_step="End the restore before the first of them with mysql_ha_restore_before, or skip fewer.",
         )
     return single_gtids(found)
 
