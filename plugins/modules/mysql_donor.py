@@ -168,7 +168,7 @@ SPEC = {
 }
 
 
-def work(params, check_mode, _warn):
+def work(params, check_mode, warn):
     """Create or remove the clone donor; see ``restore/donor.py``."""
     if params["state"] == "absent":
         gone = run.remove_copy(params["into"], check_only=check_mode, within=params["start_timeout"])
@@ -192,7 +192,10 @@ def work(params, check_mode, _warn):
         pause_after=params["pause_after"],
         under_way=params["under_way"],
     )
-    return glue.Outcome(report.changed, report.values)
+    values = dict(report.values)
+    for warning in values.pop("warnings", ()):
+        warn(warning)
+    return glue.Outcome(report.changed, values)
 
 
 def main():

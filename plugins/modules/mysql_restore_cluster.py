@@ -335,7 +335,7 @@ class Steps:
                 self.order, self.request, self.run_id, self.hosts, self.accounts, self.listener, on_progress
             )
 
-        directory = f"{self.params['into']}.progress"
+        directory = restore.progress_directory(self.params["into"])
         if not self.params["wait"]:
             return long_step.start(directory, work)
         return long_step.follow(

@@ -19,6 +19,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
 from ..backup import programs, repository_reader
+from ..backup.coverage import ArchivedBinlog
 from ..backup.repository import Repository
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
@@ -83,16 +84,7 @@ def report(
         # The host was rebooted. The donor's local account was dropped, so it cannot be reused.
         run.remove_copy(request.into, check_only=check_only, within=request.timeouts.start)
     prediction = under_way["told"] if under_way else _predict(request)
-    restore_request = run.Request(
-        request.directory,
-        request.into,
-        RestoreSpec(Newest(), prediction["backup"]),
-        request.cluster,
-        key=request.key,
-        workers=request.workers,
-        program=request.program,
-        timeouts=request.timeouts,
-    )
+    restore_request = _restore_request(request)
     if check_only:
         planned = run.plan(restore_request)
         _precheck(request, copy)
@@ -106,26 +98,39 @@ def report(
     listener = Listener(request.port, request.certificate, request.certificate_key, request.ca)
     serve(copy, metadata["options"], listener, request.program, request.timeouts)
     durable_file.replace(mark, json.dumps(donor_info), mode=0o600).close()
-    return run.Report(True, {**donor_info, **_FINISHED})
+    return run.Report(True, {**donor_info, "warnings": result.warnings, **_FINISHED})
 
 
 _FINISHED: Mapping[str, Any] = {"finished": True, "progress": {"line": ""}}
 
 
+def _restore_request(request: Request) -> run.Request:
+    return run.Request(
+        request.directory,
+        request.into,
+        RestoreSpec(Newest(), request.backup, for_donor=True),
+        request.cluster,
+        key=request.key,
+        workers=request.workers,
+        program=request.program,
+        timeouts=request.timeouts,
+    )
+
+
 def _predict(request: Request) -> dict[str, Any]:
     """Choose the backup, and predict the state of the donor built from it.
 
-    :raises HaError: ``no_backup``; see also ``Repository.open``.
+    :raises HaError: ``no_backup``; see also ``Repository.open`` and ``run.plan``.
     """
     contents = repository_reader.read(Repository.open(request.directory, request.cluster))
-    name = newest_physical_backup(contents.fulls, request.backup)
-    if not name:
+    if not newest_physical_backup(list(filter(ArchivedBinlog(contents).serves, contents.fulls)), request.backup):
         raise HaError(
             "no_backup",
             f"there is no full backup {request.backup}".rstrip() + " taken by clone that can be restored",
             evidence={"directory": request.directory, "there": [full.name for full in contents.fulls]},
             next_step=f"Take one: systemctl start lossless-mysql-ha-full@clone. {_CLONE}",
         )
+    name = run.plan(_restore_request(request)).full.name
     version = programs.program_of("mysqld", request.program).version
     return {"backup": name, "donor": predict_donor(contents, name, version).as_dict()}
 

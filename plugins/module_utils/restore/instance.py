@@ -75,7 +75,7 @@ class RestoredCopy:
                 "restore_place_taken",
                 f"{self.directory} is not empty and is not a restored copy: {', '.join(sorted(entries)[:3])}",
                 evidence={"directory": self.directory},
-                next_step="Choose a directory that is empty or does not exist (option into).",
+                next_step="Set mysql_ha_restore_into (module option into) to a directory that is empty or missing.",
             )
         return bool(entries)
 

@@ -169,9 +169,9 @@ def report(
     if not pause_after:
         return Report(True, {"restored": restore(request, lambda _line: None), **_finished("")})
     with _translate_os_errors(request):
-        os.makedirs(_progress_dir(request.into), mode=0o750, exist_ok=True)
+        os.makedirs(progress_directory(request.into), mode=0o750, exist_ok=True)
     progress = background.follow_in_background(
-        _progress_dir(request.into),
+        progress_directory(request.into),
         lambda on_progress: restore(request, on_progress),
         run=str((under_way or {}).get("run", "")),
         seconds=pause_after,
@@ -185,7 +185,7 @@ def report(
     return Report(True, {"restored": progress.result, **_finished(progress.line)})
 
 
-def _progress_dir(into: str) -> str:
+def progress_directory(into: str) -> str:
     """Return the directory for the progress files. It is outside the copy's directory, which a restore empties."""
     return f"{into}.progress"
 
@@ -199,9 +199,9 @@ def remove_copy(into: str, *, check_only: bool, within: float) -> bool:
     copy = RestoredCopy(into)
     if check_only:
         return copy.exists()
-    background.kill_running(_progress_dir(into), within=within)
+    background.kill_running(progress_directory(into), within=within)
     gone = copy.remove(within=within)
-    background.clear_status(_progress_dir(into))
+    background.clear_status(progress_directory(into))
     with contextlib.suppress(FileNotFoundError):
-        os.rmdir(_progress_dir(into))
+        os.rmdir(progress_directory(into))
     return gone

@@ -26,7 +26,7 @@ def request_(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> donor.Request:
     ]
     monkeypatch.setattr(donor, "_predict", lambda _request: TOLD)
     monkeypatch.setattr(run, "report", lambda spec, **_options: (RestoredCopy(spec.into).begin(), parts.pop(0))[1])
-    monkeypatch.setattr(donor, "_serve_as_donor", lambda *_given: None)
+    monkeypatch.setattr(donor, "serve", lambda *_given: None)
     return donor.Request(str(tmp_path / "repository"), str(tmp_path / "donor"), 3306, "cert", "key", "ca")
 
 
@@ -60,5 +60,5 @@ def test_port_in_use_is_detected_before_the_restore() -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         with pytest.raises(HaError) as caught:
-            donor._check_port_free(port)
+            donor.check_port_free(port)
     assert caught.value.code == "port_taken" and caught.value.evidence["port"] == port
