@@ -15,7 +15,6 @@ from ..binlog.events import ROWS_KINDS, Kind
 from ..binlog.files import Content
 from ..binlog.rows import Decoder
 from ..binlog.statement_names import TableName
-from ..binlog.transaction_reader import TransactionReader as TransactionReader
 from ..errors import HaError
 
 MAX_COUNTED_ROWS = 500_000

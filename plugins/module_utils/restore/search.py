@@ -32,12 +32,13 @@ from ..binlog.files import membership
 from ..binlog.rows import without_secrets
 from ..binlog.statement_names import TableName
 from ..binlog.statement_scope import DDL, NOTHING, StatementScope, scope_of
+from ..binlog.transaction_reader import TransactionReader
 from ..binlog.transaction_scanner import ScannedTransaction, TransactionScanner
 from ..coerce import utc
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from . import wait_for_archiver
-from .changed_rows import RowChanges, TransactionReader, is_wanted, summarize_changes
+from .changed_rows import RowChanges, is_wanted, summarize_changes
 from .object_names import parse_names
 from .object_names import parse_table_name as parse_table_name
 from .target import Moment, Newest

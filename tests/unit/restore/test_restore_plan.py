@@ -55,13 +55,14 @@ def moment(second: float) -> Moment:
     return Moment(int(second * 1e6))
 
 
-def test_newest_backup_before_the_target_is_chosen(world: World) -> None:
-    fulls = world.contents.fulls
+def test_newest_of_equally_verified_backups_before_the_target_is_chosen(world: World) -> None:
+    fulls = tuple(dataclasses.replace(full, proofs=()) for full in world.contents.fulls)
+    contents = dataclasses.replace(world.contents, fulls=fulls)
     for number in (3, 6, 14):
         between = (fulls[number].manifest.finished_at + fulls[number + 1].manifest.started_at) / 2
-        found = planned(world, moment(between))
+        found = planned(world, moment(between), contents=contents)
         assert found.full == fulls[number].manifest and found.files
-    assert planned(world, Newest()).full == fulls[-1].manifest
+    assert planned(world, Newest(), contents=contents).full == fulls[-1].manifest
     assert planned(world, moment(world.now - 3600), backup=fulls[-3].name).full == fulls[-3].manifest
 
 
@@ -126,6 +127,7 @@ def changed(world: World, **changes: Any) -> Contents:
 
 def test_encrypted_backup_requires_a_key(world: World) -> None:
     contents = changed(world, encrypted=True)
+    contents = dataclasses.replace(contents, fulls=contents.fulls[-1:])
     assert refused(world, Newest(), contents=contents).codes == ("stored_key_missing",)
     assert planned(world, Newest(), dataclasses.replace(HERE, has_key=True), contents).full.encrypted
 

@@ -10,6 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.changes i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_reader import TransactionReader
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import changed_rows, search
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder, row_builder, samples
@@ -80,7 +81,7 @@ def test_transaction_still_being_received_is_ignored(tmp_path):
 @pytest.mark.parametrize("name", ["plain", "compressed"])
 def test_rows_in_real_binlogs_are_counted_with_any_chunk_size(name, size):
     data, heads, every = samples.content(name), TransactionScanner(), 0
-    log = changed_rows.TransactionReader(data[at : at + size] for at in range(0, len(data), size))
+    log = TransactionReader(data[at : at + size] for at in range(0, len(data), size))
     with BinlogFile.open(str(samples.FIXTURES / f"{name}.binlog")) as file:
         for head in heads.read([data]):
             items = changes(file, head.offset, head.offset + head.length)
