@@ -42,10 +42,10 @@
            ~ '. Add hosts, or lower mysql_ha_wait_for_replica_count.'] if not restore_is_group and restore_voters <= restore_k else []) }}
   run_once: true
 
-- name: Check the variables of the servers
+- name: Load the server variables
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
-    tasks_from: preflight
+    tasks_from: variables
     public: true
 
 - name: Read what the host holds
@@ -54,6 +54,13 @@
   vars:
     ansible_python_interpreter: "{{ server_python }}"
   register: restore_inspected
+
+# The role checks them anyway, but only after the old data is gone.
+- name: Check the variables of the servers
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: preflight
+  when: restore_inspections | selectattr('has_files') | list | length > 0
 
 - name: Record the host with the repository
   ansible.builtin.set_fact:
