@@ -72,6 +72,10 @@ def test_backups(tower):
     table = "lossless_drill.account"
     tower.launch("point_in_time", mysql_ha_restore_table=table)
     tower.launch("recover_table", mysql_ha_restore_table=table, mysql_ha_recover_action="discard")
+    assert (
+        tower.launch("restore_cluster", mysql_ha_restore_confirm="lab")["lossless_restore_cluster"]["verdict"]
+        == "lossless"
+    )
 
 
 def test_maintenance_jobs(tower):

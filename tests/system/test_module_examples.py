@@ -130,6 +130,8 @@ def test_backup_and_table_recovery_examples(runner):
     runner.run(
         play(BACKUP, "binlog_stream"),
         play(CONTROL, "restore"),
+        play("mysql", "restore_member"),
+        play(CONTROL, "restore_cluster"),
         {"import_playbook": "lossless.mysql_ha.recover_table", "vars": restore_vars},
         play(CONTROL, "restored_rows"),
         play(CONTROL, "restored_table"),

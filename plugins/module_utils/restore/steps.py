@@ -13,7 +13,7 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator, Sequence
 
-from ..backup import file_codec, manifest, programs
+from ..backup import file_codec, key_usage, manifest, programs
 from ..backup.coverage import RollForwardFile
 from ..backup.prepared_xa import ArchiveSearch
 from ..backup.repository import FULL, Repository
@@ -26,10 +26,10 @@ from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server import xa as server_xa
 from ..server.session import Session
-from . import clients, dump, partial_restore, prediction, replay, wait_for_archiver, xa
+from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
 from .backup_files import BackupFiles
 from .instance import LOGIN, RestoredCopy
-from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, decide
+from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, RestorePlan, decide
 from .relay_logs import RelayLogs, binlog_paths
 from .request import Request
 from .target import Before, Through, single_gtids
@@ -70,7 +70,7 @@ class _Phases:
 
 
 class RestoreJob:
-    """One restore. The constructor plans it and stores the result in ``plan``.
+    """One restore. The constructor plans it and stores the result in ``plan``, which a fallback replaces.
 
     :raises HaError: the restore was refused (all reasons are in the evidence); from any method, it failed.
     :raises OSError: from any method, for the copy's directory.
@@ -92,18 +92,28 @@ class RestoreJob:
         verdict = decide(self._contents, request.spec, host, self._without)
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
-        self.plan = verdict
-        self._request = dataclasses.replace(request, tables=partial_restore.stored_names(verdict.full, request.tables))
-        directory = os.path.join(self._repository.directory, FULL, verdict.full.name)
-        self._backup = BackupFiles(directory, request.key, request.workers, on_progress)
+        self._failures: list[fallback.Failure] = []
+        self._use(verdict)
+
+    def _use(self, plan: RestorePlan) -> None:
+        self.plan = plan
+        tables = partial_restore.stored_names(plan.full, self._request.tables)
+        self._request = dataclasses.replace(self._request, tables=tables)
+        directory = os.path.join(self._repository.directory, FULL, plan.full.name)
+        self._backup = BackupFiles(directory, self._request.key, self._request.workers, self._on_progress)
+        # All files of a full backup have the same key.
+        backup_files = [os.path.join(directory, file.path) for file in self.plan.full.files[:1]]
+        binlogs = binlog_paths(self._repository, self.plan.files, self._contents.status)
+        key_usage.require_keys([*backup_files, *binlogs], self._request.key)
 
     def describe_plan(self) -> list[str]:
         """Describe the plan, and any later transactions on the tables of skipped ones. Leaves nothing on disk."""
         if not self._without:
-            return [self.plan.sentence]
+            return [self.plan.sentence, *self.plan.warnings]
         with tempfile.TemporaryDirectory(dir=_existing_ancestor(os.path.dirname(self._request.into))) as parent:
             return [
                 self.plan.sentence,
+                *self.plan.warnings,
                 *(each.sentence for each in self._write_relay_logs(parent).tables_affected_by(self._without)),
             ]
 
@@ -119,20 +129,35 @@ class RestoreJob:
         return found
 
     def restore(self) -> dict[str, Any]:
-        """Restore the copy and leave it running. Return its metadata."""
-        only = self._partial_restore_files()
-        self._phases.end("deciding")
-        try:
-            metadata = self._restore(only)
-        except HaError as error:
-            if not only or error.code not in _NEEDS_ALL_TABLES:
-                raise
-            self._on_progress("the requested tables cannot be restored on their own; restoring all tables")
-            metadata = self._restore(())
+        """Restore the copy, from another backup if one fails, and leave it running. Return its metadata."""
+        plans = (self.plan, *self.plan.fallbacks)
+        while True:
+            try:
+                metadata = self._restore_from_backup()
+                break
+            except HaError as error:
+                self._failures.append(fallback.Failure(self.plan, error))
+                following = fallback.next_plan(plans, self._failures, self._without)
+                if following is None:
+                    raise fallback.final_error(self._failures) from error.__cause__
+                self._on_progress(f"{self._failures[-1].sentence}; trying {following.full.name}")
+                self._phases.end("failed_attempts")
+                self._use(following)
         reach("restore:complete")
         self._copy.start(self._mysqld.path, metadata["options"], within=self._request.timeouts.start)
         self._phases.end("starting")
         return {**metadata, "phases": self._phases.seconds}
+
+    def _restore_from_backup(self) -> dict[str, Any]:
+        only = self._partial_restore_files()
+        self._phases.end("deciding")
+        try:
+            return self._restore(only)
+        except HaError as error:
+            if not only or error.code not in _NEEDS_ALL_TABLES:
+                raise
+            self._on_progress("the requested tables cannot be restored on their own; restoring all tables")
+            return self._restore(())
 
     def _partial_restore_files(self) -> tuple[manifest.File, ...]:
         """Return the backup files that may suffice for the requested tables; empty if all files are needed."""
@@ -174,6 +199,7 @@ class RestoreJob:
             "timeline": self.plan.timeline,
             "gtid_executed": str(full.gtids | relay.gtids),
             "left_out": str(self._without),
+            "warnings": [*(each.sentence for each in self._failures), *self.plan.warnings],
             "ends_early": self.plan.ends_early,
             "accounts_failed": loaded.accounts_failed,
             "inexact": list(loaded.inexact),
@@ -215,7 +241,8 @@ class RestoreJob:
                     "stored_damaged",
                     f"cannot read {status.file} of {status.epoch} as far as it was received: {missing} is missing",
                     evidence={"file": status.file, "missing": str(missing)},
-                    next_step="Restart the binlog archiver, which fetches the rest again, or choose an earlier target.",
+                    next_step="Run systemctl restart lossless-mysql-ha-stream on this host, which fetches the rest"
+                    " again, or set an earlier mysql_ha_restore_until.",
                 )
         cut_off = prediction.cut_off(self.plan, gtids, reached=reached)
         if cut_off:
@@ -230,7 +257,7 @@ class RestoreJob:
             raise HaError(
                 "restore_unreachable",
                 f"{target.gtid} is not in the archived binlogs",
-                next_step="Give a point in time instead; mysql-ha backups shows the PITR window.",
+                next_step="Give a time instead (mysql_ha_restore_until); mysql-ha backups shows the PITR window.",
             )
         unknown = self._without - gtids
         if unknown:
@@ -238,7 +265,8 @@ class RestoreJob:
                 "restore_target_unclear",
                 f"cannot skip these transactions, because they are not between the backup and the target: {unknown}",
                 evidence={"without": str(unknown), "backup": full.name},
-                next_step="Look up their GTIDs with mysql_binlog_stream (state searched), or choose an older backup.",
+                next_step="Correct mysql_ha_restore_without. To look up a GTID, run the playbook point_in_time with"
+                " only -e mysql_ha_restore_table=SCHEMA.TABLE.",
             )
 
     def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.LoadResult:
@@ -309,7 +337,7 @@ def _enable_accounts(
             "replay_inexact",
             f"the GTID set of {full.name} does not match its manifest",
             evidence={"more": str(executed_gtids - full.gtids), "missing": str(full.gtids - executed_gtids)},
-            next_step="Restore from another full backup, and report this error with its evidence.",
+            next_step="Use another full backup (mysql_ha_restore_backup), and report this error with its evidence.",
         )
     session.execute("RESET REPLICA ALL", within=within)
     session.execute("FLUSH PRIVILEGES", within=within)

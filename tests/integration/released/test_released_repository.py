@@ -89,8 +89,9 @@ def test_every_reader_finds_the_old_key_after_a_rotation_and_a_missing_one_is_na
 
     scratch.docker("exec", backup_host, "rm", "-r", f"{repository['key_file']}.d")
     for module, options in (
-        ("mysql_restore", {"into": into}),
+        ("mysql_restore", {"into": into, "_ansible_check_mode": True}),
         ("mysql_binlog_stream", {"state": "searched"}),
+        ("mysql_binlog_stream", {"state": "verified"}),
     ):
         refused = run_module(backup_host, module, 1, **repository, **options)
         assert refused["code"] == "stored_key_wrong" and retained["id"] in refused["msg"], refused

@@ -177,6 +177,8 @@ def _open_file(repository: Repository, epoch: str, key: Optional[bytes]) -> Iter
         try:
             broken = read(counted()).broken
         except HaError as error:
+            if error.code.startswith(("stored_key_", "config_")):
+                raise  # a problem with the key says nothing about the file
             yield Problem("file_damaged", os.path.join(epoch, name), error.message)
             continue
         known = _position(repository, epoch, name.partition(ENDING)[0])
