@@ -242,8 +242,6 @@ next_step:
   type: str
 """
 
-import os
-
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import donor, long_step, run
@@ -318,7 +316,7 @@ class Steps:
         self.accounts = donor.Accounts(
             [Account(**each) for each in params["accounts"]], params["passwords"], params["replication_user_prefix"]
         )
-        files = (os.path.join(params["tls_directory"], name) for name in ("cert.pem", "key.pem", "ca.pem"))
+        files = (f"{params['tls_directory']}/{name}" for name in ("cert.pem", "key.pem", "ca.pem"))
         self.listener = Listener(params["port"], *files)
 
     def planned(self):

@@ -61,7 +61,10 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "backup", "restore", "consistency", "atomic_json"},
-    "recovery": _SEMI_SYNC | _SERVICE | {"backup", "restore", "group"},
+    "recovery": _SEMI_SYNC
+    | _REPORTING
+    | _SERVICE
+    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"base", "server"}) | _SERVICE,

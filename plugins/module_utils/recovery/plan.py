@@ -19,8 +19,6 @@ from ..server.state import Member
 from ..topology.lineage import TERMS_PER_TIMELINE
 from .model import STARTED, Checkpoint, HostState, Order
 
-UNCONFIRMED = "restore_unconfirmed"
-
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
@@ -96,7 +94,7 @@ def objections(order: Order, plan: Plan) -> Iterator[Reason]:
         names = [each.name for each in plan.overwritten]
         wrong = f", and mysql_ha_restore_confirm names {order.confirm}" if order.confirm else ""
         yield Reason(
-            UNCONFIRMED,
+            "restore_unconfirmed",
             f"the restore would overwrite the data of {order.cluster} on {', '.join(names)}{wrong}",
             {"hosts": names},
             f"Add --check to see what would be discarded. {how_to_confirm(order)}",

@@ -106,13 +106,10 @@ def start(
     contents = _contents(request)
     prediction = restore.predict(request)
     full, version = prediction.plan.full, programs.program_of("mysqld", request.program).version
-    reasons = list(plan.objections(order, planned))
-    lines = []
-    if check_only:
-        # The forecast is what an operator reads before confirming.
-        if any(each.code == plan.UNCONFIRMED for each in reasons):
-            lines = [plan.how_to_confirm(order)]
-        reasons = [each for each in reasons if each.code != plan.UNCONFIRMED]
+    # The forecast is what an operator reads before confirming.
+    assumed = dataclasses.replace(order, confirm=order.cluster) if check_only else order
+    reasons = list(plan.objections(assumed, planned))
+    lines = [plan.how_to_confirm(order)] if planned.overwritten and order != assumed else []
     reasons += [each for host in hosts for each in plan.incompatibilities(host, version, full.settings)]
     if not order.is_copy:
         reasons += _running_elsewhere(order, contents, hosts, left_out)

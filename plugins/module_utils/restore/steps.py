@@ -130,11 +130,17 @@ class RestoreJob:
 
     def restore(self) -> dict[str, Any]:
         """Restore the copy, from another backup if one fails, and leave it running. Return its metadata."""
+        metadata = self._restore_with_fallback()
+        reach("restore:complete")
+        self._copy.start(self._mysqld.path, metadata["options"], within=self._request.timeouts.start)
+        self._phases.end("starting")
+        return {**metadata, "phases": self._phases.seconds}
+
+    def _restore_with_fallback(self) -> dict[str, Any]:
         plans = (self.plan, *self.plan.fallbacks)
         while True:
             try:
-                metadata = self._restore_from_backup()
-                break
+                return self._restore_from_backup()
             except HaError as error:
                 self._failures.append(fallback.Failure(self.plan, error))
                 following = fallback.next_plan(plans, self._failures, self._without)
@@ -143,10 +149,6 @@ class RestoreJob:
                 self._on_progress(f"{self._failures[-1].sentence}; trying {following.full.name}")
                 self._phases.end("failed_attempts")
                 self._use(following)
-        reach("restore:complete")
-        self._copy.start(self._mysqld.path, metadata["options"], within=self._request.timeouts.start)
-        self._phases.end("starting")
-        return {**metadata, "phases": self._phases.seconds}
 
     def _restore_from_backup(self) -> dict[str, Any]:
         only = self._partial_restore_files()
