@@ -139,6 +139,7 @@ class Report:
             f"{name}: some values in the dump differ from the source; a backup taken by clone is exact"
             for name in metadata.get("inexact", ())
         ]
+        found += metadata.get("definitions", ())
         if metadata.get("ends_early"):
             found.append(
                 f"the copy ends at {metadata['moment']} and lacks later transactions: {metadata['ends_early']}"

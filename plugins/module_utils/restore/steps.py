@@ -205,6 +205,7 @@ class RestoreJob:
             "ends_early": self.plan.ends_early,
             "accounts_failed": loaded.accounts_failed,
             "inexact": list(loaded.inexact),
+            "definitions": list(loaded.definitions),
             "resting_on_it": [each._asdict() for each in affected],
             "prepared_xa": list(prepared),
             "prepared_xa_missing": list(at_backup.missing),

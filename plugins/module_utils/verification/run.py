@@ -17,6 +17,8 @@ from .. import durable_file
 from ..backup import manifest, programs, repository_reader
 from ..backup.contents import PASS, FullBackup
 from ..backup.definitions import read as read_definitions
+from ..backup.coverage import current_backups
+from ..backup.lineage import Lineage
 from ..backup.repository import Repository
 from ..consistency import findings
 from ..consistency import run as comparison
@@ -115,7 +117,15 @@ def verify(request: Request, on_progress: Logger) -> Outcome:
 def _choose_backup(repository: Repository, request: Request) -> FullBackup:
     installed = frozenset(filter(programs.find, PROGRAMS))
     able = frozenset(method for method in LOADERS if not missing_programs(method, installed))
-    found = next_backup(repository_reader.read(repository).fulls, able, request.backup)
+    contents = repository_reader.read(repository)
+    found = next_backup(current_backups(contents), able, request.backup)
+    if found is None and request.backup and next_backup(contents.fulls, able, request.backup):
+        raise HaError(
+            "timeline_mismatch",
+            f"{request.backup} cannot be compared with the cluster: it has changes that a rollback discarded",
+            evidence={"backup": request.backup},
+            next_step=f"Omit mysql_ha_verify_backup, or name a backup of timeline {Lineage(contents).current}.",
+        )
     if found is None:
         raise HaError(
             "backup_unknown" if request.backup else "no_backup",
@@ -189,7 +199,9 @@ class _Run:
         compared: Optional[dict[str, Any]] = None
         verdict, next_step = PASS, ""
         try:
-            compared = self._restore_and_compare()
+            found = self._restore_and_compare()
+            self._require_same_timeline()
+            compared = found
             self._tried = formatting.passed(compared)
             if not self._tried:
                 verdict = formatting.headline(compared) + definitions.summary(compared)
@@ -268,6 +280,17 @@ class _Run:
         finally:
             copy.close()
             members.close()
+
+    def _require_same_timeline(self) -> None:
+        """:raises HaError: the cluster was rebuilt meanwhile, so that differences say nothing about the backup."""
+        current = Lineage(repository_reader.read(Repository.open(self._request.directory))).current
+        if current != self._restored.get("timeline", current):
+            raise HaError(
+                "timeline_mismatch",
+                f"the backup was restored, but cannot be compared: timeline {current} started meanwhile",
+                evidence={"timeline": current},
+                next_step="Run the playbook lossless.mysql_ha.restore_verification again.",
+            )
 
     def _primary(self, members: Members) -> Member:
         observation = members.observe(within=_OBSERVE_TIMEOUT)

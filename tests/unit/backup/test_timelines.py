@@ -22,6 +22,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.prediction import cut_off
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Before, Newest, Through
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification import run as verification
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.forks import START, Cluster, Commit, at, gtids
 
 
@@ -150,6 +152,15 @@ def test_backup_belongs_to_a_timeline_by_its_transactions_not_only_its_time():
     found = {full.name: (full.timeline, full.serves) for full in catalogue(cluster.contents, 1, cluster.now).fulls}
     assert [found[name] for name in (survivor, unknown_survivor, at_once)] == [(1, (1,)), (1, (1,)), (2, (2,))]
     assert cluster.restore(backup=at_once) == cluster.state
+
+
+def test_verification_never_chooses_a_backup_with_discarded_transactions(monkeypatch):
+    cluster = RolledBack()
+    monkeypatch.setattr(verification.repository_reader, "read", lambda _repository: cluster.contents)
+    request = verification.Request("/r", "c", "/copy", (), None, None, 1)
+    assert verification._choose_backup(None, request).name == next(iter(cluster.backups))
+    with pytest.raises(HaError, match="changes that a rollback discarded"):
+        verification._choose_backup(None, dataclasses.replace(request, backup=cluster.late_backup))
 
 
 def test_rebuild_by_hand_that_reuses_gtids_keeps_both_transactions_apart():
