@@ -307,6 +307,7 @@ class Steps:
             cluster=source,
             without=expand_gtids(params["without"]),
             key=key,
+            keeps_events_disabled=True,
         )
         self.order = Order(
             params["cluster"], source, self.request.asked, params["confirm"], params["again"], params["lost"]

@@ -60,6 +60,7 @@ class Manifest:
     :param size: stored size in bytes; ``data_size``: size before compression.
     :param settings: variables of the source that must match on a server that restores the backup.
     :param source_size: size of the data on the source in bytes, including indexes; 0 if unknown.
+    :param disabled_events: schema and name of the events that were disabled on the primary.
     """
 
     name: str
@@ -80,6 +81,7 @@ class Manifest:
     encrypted: bool = False
     settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
     source_size: int = 0
+    disabled_events: tuple[tuple[str, ...], ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -114,6 +116,7 @@ def parse(found: str) -> Manifest:
         values["gtids"] = GtidSet.parse(values["gtids"])
         values["files"] = tuple(File(**each) for each in values["files"])
         values["tables"] = tuple(Table(**each) for each in values.get("tables", ()))
+        values["disabled_events"] = tuple(map(tuple, values.get("disabled_events", ())))
         return Manifest(**{key: value for key, value in values.items() if key in known})
     except (ValueError, TypeError, KeyError, AttributeError) as error:
         raise HaError("manifest_broken", f"a backup's manifest cannot be read: {error}") from error

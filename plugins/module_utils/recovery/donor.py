@@ -22,6 +22,7 @@ from ..server import accounts, scheduled_events, schema
 from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed, identifier
 from ..server.state import TermRow
 from .local_host import read_peers
+from .model import Checkpoint
 
 _WITHIN = 60.0
 _PROBE = "lossless_password_probe"
@@ -71,13 +72,13 @@ def _term(session: Session) -> Optional[TermRow]:
     return schema.term_from_row(row) if row else None
 
 
-def prepare(copy: RestoredCopy, inventory: Accounts, *, is_copy: bool) -> dict[str, Any]:
+def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> dict[str, Any]:
     """Prepare the running copy for cloning. Safe to repeat.
 
-    :param is_copy: it becomes another cluster.
     :returns: ``obsolete_accounts``, which are locked here and dropped by the first primary, and ``warnings``.
     :raises HaError: ``password_reused``.
     """
+    is_copy = checkpoint.is_copy
     with contextlib.closing(copy.session(within=_WITHIN)) as session:
         session.execute("SET GLOBAL super_read_only = OFF", within=_WITHIN)
         existing = [row for row in session.query(_ACCOUNTS, within=_WITHIN) if inventory.is_ours(str(row["user"]))]
@@ -87,7 +88,8 @@ def prepare(copy: RestoredCopy, inventory: Accounts, *, is_copy: bool) -> dict[s
         _admit_host_root(session)
         metadata.drop(session, within=_WITHIN)
         change_events = scheduled_events.disable if is_copy else scheduled_events.disable_on_replica
-        _changed, warnings = change_events(session, within=_WITHIN)
+        _changed, warnings = scheduled_events.keep_disabled(session, checkpoint.disabled_events, within=_WITHIN)
+        warnings += change_events(session, within=_WITHIN)[1]
         if is_copy:
             warnings += _disconnect_remote_tables(session)
     return {"obsolete_accounts": obsolete, "warnings": warnings}

@@ -18,7 +18,7 @@ from ..clone.facts import read_clone_facts
 from ..errors import HaError
 from ..group import metadata
 from ..gtid import EMPTY, GtidSet, union
-from ..server import option_files
+from ..server import option_files, scheduled_events
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import TermRow
@@ -121,6 +121,7 @@ def _with_server_state(state: HostState, session: Session) -> HostState:
         term=term.term if term else 0,
         revision=term.revision if term else 0,
         peers=read_peers(session, term),
+        disabled_events=scheduled_events.read_disabled(session, within=WITHIN),
     )
 
 

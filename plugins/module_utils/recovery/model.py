@@ -50,6 +50,7 @@ class HostState:
     term: int = 0
     revision: int = 0
     peers: Sequence[Mapping[str, Any]] = ()
+    disabled_events: Sequence[Sequence[str]] = ()
 
     @classmethod
     def of(cls, values: Mapping[str, Any]) -> HostState:
@@ -94,6 +95,7 @@ class Checkpoint:
 
     :param retired: the server UUIDs of the cluster that is replaced.
     :param term: the highest term on its servers; ``revision``: their newest membership record.
+    :param disabled_events: the events that were disabled on them, as schema and name. They stay disabled.
     :param archived_servers: the UUIDs of its servers whose transactions are all in the repository.
     :param complete: its primary was fenced, and everything that it had committed was archived.
     :param restored: the metadata of the clone donor (``donor.py``).
@@ -110,6 +112,7 @@ class Checkpoint:
     retired: Sequence[str] = ()
     term: int = 0
     revision: int = 0
+    disabled_events: Sequence[Sequence[str]] = ()
     archived_servers: Sequence[str] = ()
     complete: bool = False
     restored: Mapping[str, Any] = dataclasses.field(default_factory=dict)

@@ -50,12 +50,14 @@ def decide(
     )
     # An unfinished restore may have wiped the old servers, and is then all that is known about them.
     known = unfinished or checkpoint
+    events = [*known.disabled_events, *(name for each in old for name in each.disabled_events)]
     peers = (peer["server_uuid"] for each in old for peer in each.peers)
     checkpoint = dataclasses.replace(
         checkpoint,
         retired=sorted({*known.retired, *(each.server_uuid for each in old), *peers} - {""}),
         term=max([known.term, *(each.term for each in old)]),
         revision=max([known.revision, *(each.revision for each in old)]),
+        disabled_events=sorted(set(map(tuple, events))),
         complete=known.complete and not any(each.writable for each in old),
     )
     return Plan(checkpoint, resumed, old, tuple(each.name for each in hosts if not _is_cloned(each, checkpoint)))

@@ -249,7 +249,7 @@ def serve(
         ]
         if reasons:
             raise Refusal.of(reasons).as_error()
-        prepared = donor.prepare(copy, accounts, is_copy=order.is_copy)
+        prepared = donor.prepare(copy, accounts, checkpoint)
         prepared["warnings"] += restore.Report(True, {"restored": metadata}).warnings
         checkpoint = file.write(
             file.of_run(run_id),

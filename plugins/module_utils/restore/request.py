@@ -31,6 +31,7 @@ class Request:
     :param into: directory for the copy. It must be empty, not exist, or hold an earlier copy.
     :param without: transactions to skip.
     :param tables: the only tables needed. They are restored on their own if possible; otherwise everything is.
+    :param keeps_events_disabled: disable the events that were disabled on the primary at the time of the backup.
     :param workers: number of applier threads and of reader threads.
     :param program: path of mysqld, if it is not found by name.
     :param start_stopped: without a target, start the stopped copy of an earlier run although it may be outdated.
@@ -46,6 +47,7 @@ class Request:
     workers: int = 4
     program: str = ""
     timeouts: Timeouts = Timeouts()
+    keeps_events_disabled: bool = False
     start_stopped: bool = False
 
     @property

@@ -24,6 +24,7 @@ from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
+from ..server import scheduled_events
 from ..server import xa as server_xa
 from ..server.session import Session
 from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
@@ -298,6 +299,9 @@ class RestoreJob:
         mysql = clients.mysql_command(server.socket, os.path.join(self._copy.directory, LOGIN))
         if at_backup.has_script:
             clients.feed(mysql, at_backup.script(self._backup))
+        if request.keeps_events_disabled:
+            # Before the replay, which resets the status of every event whose status was changed later.
+            scheduled_events.keep_disabled(session, full.disabled_events, within=within)
         if partial:
             replay.filter_tables(session, request.tables, within=within)
         inherited = (self.plan.skipped & relay.gtids) - self._without

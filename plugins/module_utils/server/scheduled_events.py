@@ -3,11 +3,15 @@
 
 from __future__ import annotations
 
-from typing import Sequence
+from typing import Iterable, Sequence
 
 from .dialect import version_tuple
-from .session import Session, StatementFailed, identifier
+from .session import Row, Session, StatementFailed, identifier
 
+Name = tuple[str, str]
+"""An event's schema and name."""
+
+_DISABLED = ("DISABLED",)
 ENABLED = ("ENABLED",)
 REPLICATED = ("REPLICA_SIDE_DISABLED", "SLAVESIDE_DISABLED")
 """The status of an event on a replica, by its current and its former name."""
@@ -18,26 +22,41 @@ def enable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
 
     :returns: the changed events, and a message for each that could not be changed.
     """
-    return _alter(session, REPLICATED, "ENABLE", within)
+    return _alter(session, _events(session, REPLICATED, within), "ENABLE", within)
 
 
 def disable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
     """Disable every event, so that no promotion enables it either. Returns what ``enable`` does."""
-    return _alter(session, (*ENABLED, *REPLICATED), "DISABLE", within)
+    return _alter(session, _events(session, (*ENABLED, *REPLICATED), within), "DISABLE", within)
+
+
+def read_disabled(session: Session, *, within: float) -> list[Name]:
+    """Return the events that were disabled on this server. Only a primary can tell: a replica marks all alike."""
+    return [(str(row["s"]), str(row["e"])) for row in _events(session, _DISABLED, within)]
+
+
+def keep_disabled(session: Session, names: Iterable[Sequence[str]], *, within: float) -> tuple[list[str], list[str]]:
+    """Disable those of these events that exist, so that no promotion enables them. Returns what ``enable`` does."""
+    wanted = {tuple(name) for name in names}
+    rows = _events(session, (*ENABLED, *REPLICATED), within) if wanted else []
+    return _alter(session, [row for row in rows if (row["s"], row["e"]) in wanted], "DISABLE", within)
 
 
 def disable_on_replica(session: Session, *, within: float) -> tuple[list[str], list[str]]:
     """Give the enabled events the status that they have on a replica. Returns what ``enable`` does."""
     role = "REPLICA" if version_tuple(session.version) >= (8, 2) else "SLAVE"
-    return _alter(session, ENABLED, f"DISABLE ON {role}", within)
+    return _alter(session, _events(session, ENABLED, within), f"DISABLE ON {role}", within)
 
 
-def _alter(session: Session, statuses: Sequence[str], clause: str, within: float) -> tuple[list[str], list[str]]:
-    rows = session.query(
+def _events(session: Session, statuses: Sequence[str], within: float) -> list[Row]:
+    return session.query(
         "SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, DEFINER AS d FROM information_schema.EVENTS"
         f" WHERE STATUS IN ({', '.join(map(repr, statuses))})",
         within=within,
     )
+
+
+def _alter(session: Session, rows: Sequence[Row], clause: str, within: float) -> tuple[list[str], list[str]]:
     changed, failures = [], []
     for row in rows:
         user, _at, host = str(row["d"]).rpartition("@")

@@ -16,8 +16,8 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 from .. import durable_file
 from ..backup import manifest, programs, repository_reader
 from ..backup.contents import PASS, FullBackup
-from ..backup.definitions import read as read_definitions
 from ..backup.coverage import current_backups
+from ..backup.definitions import read as read_definitions
 from ..backup.lineage import Lineage
 from ..backup.repository import Repository
 from ..consistency import findings

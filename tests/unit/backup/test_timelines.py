@@ -14,6 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import current_backups
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.admission import Admission
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Gtid
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import backup_timelines, terminal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import timeline as page
@@ -22,7 +23,6 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.prediction import cut_off
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Before, Newest, Through
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification import run as verification
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.forks import START, Cluster, Commit, at, gtids
 

@@ -6,6 +6,7 @@ An interrupted backup has no manifest. It is not listed, and the next run remove
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import time
@@ -16,6 +17,7 @@ from ...clone.copy import Throttle
 from ...errors import HaError
 from ...fault_points import reach
 from ...refusal import Refusal
+from ...server import scheduled_events
 from ...server.session import Login, Session
 from ...server.state import Member
 from ...topology.observe import Members
@@ -28,6 +30,7 @@ from . import finalize, logical, physical, read_facts, store_xa
 from .backup_job import BackupJob, BackupResult, Timeouts
 from .plan import MYSQLPUMP, PROGRAMS, BackupHost, BackupOptions, BackupPlan, Program, decide
 
+_EVENTS_WITHIN = 5.0
 _METHODS: Mapping[str, Callable[[BackupJob], BackupResult]] = {
     CLONE: physical.clone_backup,
     MYDUMPER: logical.mydumper,
@@ -149,6 +152,7 @@ def _execute(
                 report_progress=report_progress,
             )
         )
+        disabled_events = _disabled_events(members)
         warnings = backup_plan.warnings + copied.warnings
         if copied.prepared_xa is not None:
             warnings += store_xa.store(repository, directory, request.key, copied.gtids, copied.prepared_xa)
@@ -180,6 +184,7 @@ def _execute(
             compressed=codec.compress,
             encrypted=codec.key is not None,
             settings={name: str(server_facts[name]) for name in manifest.SETTINGS},
+            disabled_events=disabled_events,
         )
         durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
     except (HaError, OSError):
@@ -187,6 +192,17 @@ def _execute(
         finalize.remove_interrupted(repository.full)
         raise
     return dataclasses.replace(backup_plan, warnings=warnings), completed
+
+
+def _disabled_events(members: Members) -> tuple[tuple[str, ...], ...]:
+    """Return the events that are disabled on any member that answers. The source cannot tell if it is a replica."""
+    with contextlib.closing(Members(members.members, members.login, connect_within=_EVENTS_WITHIN)) as fresh:
+        found = fresh.on_each(
+            [each.name for each in fresh.members],
+            lambda session: scheduled_events.read_disabled(session, within=_EVENTS_WITHIN),
+            within=2 * _EVENTS_WITHIN,
+        )
+    return tuple(sorted({name for names in found.values() if isinstance(names, list) for name in names}))
 
 
 @dataclasses.dataclass(frozen=True)
