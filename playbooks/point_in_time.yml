@@ -1,6 +1,7 @@
 ---
 # Point-in-time recovery (PITR) into a separate server on the backup host. Changes neither the cluster nor the backups.
 #   -e mysql_ha_restore_table=shop.orders                 search the archived binlog for changes to that table
+#   -e mysql_ha_restore_schema=shop                       or for DROP DATABASE and changes to any table of that schema
 #   -e mysql_ha_restore_before=<uuid:number>              restore to just before that transaction
 #   -e "mysql_ha_restore_until='2026-12-23 14:00:00'"     restore to that time (UTC)
 #   -e mysql_ha_restore_timeline=1                        restore or search a timeline that a rollback replaced
@@ -19,19 +20,21 @@
     restore_into: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') }}"
     restore_wanted: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_state') }}"
     restore_table: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_table') }}"
+    restore_schema: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_schema') }}"
     restore_until: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until') }}"
     restore_through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
     restore_before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
     restore_without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
-    # A table without a recovery target means a binlog search.
+    # A table or schema without a recovery target means a binlog search.
     restore_asks: >-
-      {{ restore_table != '' and restore_until ~ restore_through ~ restore_before == '' and restore_without | length == 0 }}
+      {{ restore_table ~ restore_schema != '' and restore_until ~ restore_through ~ restore_before == '' and restore_without | length == 0 }}
   tasks:
     - name: Search the archived binlog for changes to the table
       lossless.mysql_ha.mysql_binlog_stream:
         directory: "{{ restore_repository }}"
         state: searched
-        table: "{{ restore_table }}"
+        table: "{{ restore_table or omit }}"
+        schema: "{{ restore_schema or omit }}"
         since: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_since') or omit }}"
         timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         thorough: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_thorough') }}"
@@ -49,9 +52,11 @@
         restore_told: >-
           {{ (restore_searched.found | map(attribute='line') | list)
              + ['To restore a copy from just before one of these, add -e mysql_ha_restore_before=<uuid:number>',
+                'To restore only this schema, run lossless.mysql_ha.recover_schema with mysql_ha_restore_before and mysql_ha_restore_schema.'
+                if restore_schema else
                 'To restore only this table, run lossless.mysql_ha.recover_table with mysql_ha_restore_before and mysql_ha_restore_table.']
              if restore_searched.found
-             else ['Found no change to ' ~ restore_table ~ ' in the archived binlog of timeline ' ~ restore_searched.timeline
+             else ['Found no change to ' ~ restore_table ~ restore_schema ~ ' in the archived binlog of timeline ' ~ restore_searched.timeline
                    ~ '. Run `mysql-ha backups` to see the period it covers.'] }}
       when: restore_searched is not skipped
 

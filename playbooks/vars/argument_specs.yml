@@ -100,6 +100,9 @@ argument_specs:
       mysql_ha_restore_table:
         description: Search for changes to this table (schema.table)
         type: str
+      mysql_ha_restore_schema:
+        description: Or search for changes to this schema
+        type: str
       mysql_ha_restore_before:
         description: Restore to just before this transaction (uuid:number)
         type: str
@@ -129,7 +132,7 @@ argument_specs:
     short_description: Restore one table into a staging table on the primary
     options:
       mysql_ha_restore_table:
-        description: The table (schema.table)
+        description: The table (schema.table), or several separated by commas
         type: str
         required: true
       mysql_ha_restore_before:
@@ -140,6 +143,23 @@ argument_specs:
         type: str
       mysql_ha_recover_action:
         description: What to do with the restored table
+        type: str
+        choices: [compare, merge, swap, export, discard]
+  recover_schema:
+    short_description: Restore a schema into a staging schema on the primary
+    options:
+      mysql_ha_restore_schema:
+        description: The schema, or several separated by commas
+        type: str
+        required: true
+      mysql_ha_restore_before:
+        description: Restore to just before this transaction (uuid:number)
+        type: str
+      mysql_ha_restore_until:
+        description: Or restore to this time (2026-12-23 14:00:00, UTC)
+        type: str
+      mysql_ha_recover_action:
+        description: What to do with the restored schema
         type: str
         choices: [compare, merge, swap, export, discard]
   restore_verification:

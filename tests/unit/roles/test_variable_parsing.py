@@ -95,6 +95,7 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_restore_into": "/srv/restored",
     "mysql_ha_verify_backup": "20261223T011500Z-clone",
     "mysql_ha_restore_table": "shop.orders",
+    "mysql_ha_restore_schema": "shop",
     "mysql_ha_restore_since": "2026-12-23 11:00:00",
     "mysql_ha_restore_until": "2026-12-23 14:00:00+01:00",
     "mysql_ha_restore_through": "3e11fa47-71ca-11e1-9e33-c80aa9429562:4710",
