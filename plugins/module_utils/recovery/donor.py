@@ -26,8 +26,9 @@ from .model import Checkpoint
 
 _WITHIN = 60.0
 _PROBE = "lossless_password_probe"
+# The drills' account is an application's: no role creates it.
 _DEFAULT_USERS = frozenset(
-    {f"lossless_{duty}" for duty in accounts.DUTIES} | {"mysql_router_lossless", _PROBE},
+    {f"lossless_{duty}" for duty in accounts.DUTIES if duty != accounts.DRILL} | {"mysql_router_lossless", _PROBE}
 )
 _DEFAULT_PREFIXES = ("lossless_repl_", RECOVERY_PREFIX)
 _ACCOUNTS = """SELECT User AS user, Host AS host, plugin AS plugin, HEX(authentication_string) AS hash,
