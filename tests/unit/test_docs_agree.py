@@ -224,6 +224,11 @@ def source_codes() -> dict[str, set[str]]:
         found.setdefault(kind, set()).add("plugins/module_utils/server/session.py")
     for reason in semi_sync_report_reasons():
         found.setdefault(reason, set()).add("plugins/module_utils/topology/semi_sync_report.py")
+    for file, name in (
+        ("consistency/findings.py", "DEFINITION_DIFFERS"),
+        ("verification/definitions.py", "UNREADABLE"),
+    ):
+        found.setdefault(_constants(file)[name], set()).add(f"plugins/module_utils/{file}")
     # ConnectFailed takes a kind, which is not a code itself: its code is connect_<kind>.
     for kind in (k.removeprefix("connect_") for k in known["connect_*"]):
         if found.get(kind) == {"plugins/module_utils/server/session.py"}:

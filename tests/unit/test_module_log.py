@@ -32,6 +32,8 @@ NEEDED: dict[str, dict[str, Any]] = {
         "ca": "/srv/ca.pem",
     },
     "mysql_restore": {"directory": "/srv/backup", "into": "/srv/copy"},
+    "mysql_restore_cluster": {"cluster": "ledger", "directory": "/srv/backup", "into": "/srv/donor"},
+    "mysql_restore_member": {"name": "db1", "host": "10.0.0.11"},
     "mysql_restored_rows": {"state": "described", "table": "bank.account", "copy": "/srv/copy"},
     "mysql_restored_table": {"table": "bank.account"},
 }

@@ -18,7 +18,8 @@ from ..consistency.failures import CHANGED
 from ..consistency.findings import TableResult
 from ..consistency.tables import select_tables
 
-DIFFERS, UNREADABLE = findings.DEFINITION_DIFFERS, "definition_unreadable"
+DIFFERS = findings.DEFINITION_DIFFERS
+UNREADABLE = "definition_unreadable"
 _ROUNDS = 4
 _NAMED = 3
 

@@ -17,6 +17,7 @@ from drills.balancer import run as balancer
 from drills.comeback import clone, judge, refused, report, rewind, run, workload
 from drills.comeback.judge import Check
 from drills.comeback.stage import failed_result
+from drills.disaster import run as disaster
 from drills.group import run as group
 from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
@@ -221,9 +222,10 @@ def test_makefile_knows_the_drills() -> None:
         *run.DRILLS,
         *unattended.DRILLS,
         *backup.DRILLS,
+        *disaster.DRILLS,
     }
     managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
-    assert managed and set(managed[1].split()) == {*unattended.DRILLS, "$(ROUTED_DRILLS)"}
+    assert managed and set(managed[1].split()) == {*unattended.DRILLS, *disaster.DRILLS, "$(ROUTED_DRILLS)"}
 
 
 def test_every_rewind_fault_point_has_a_case() -> None:

@@ -23,9 +23,14 @@ SPECS = yaml.safe_load((PLAYBOOKS / "vars" / "argument_specs.yml").read_text())[
 
 @functools.cache
 def identifiers_of(path):
-    """Return the identifiers in a playbook, its tasks, and its roles' defaults and tasks, ignoring comments."""
+    """Return the identifiers in a playbook, its tasks and variables, and its roles, ignoring comments."""
     text = re.sub(r"(?m)^ *#.*", "", path.read_text())
     more = [path.parent / name for name in re.findall(r"(?:include_tasks|import_playbook): ([\w/]+\.yml)", text)]
+    more += [
+        PLAYBOOKS / name
+        for files in re.findall(r"vars_files: .*", text)
+        for name in re.findall(r"vars/\w+\.yml", files)
+    ]
     more += [
         each
         for role in re.findall(r"role: lossless\.mysql_ha\.(\w+)", text)

@@ -22,6 +22,7 @@ def test_differing_copy_is_not_treated_as_a_replica(monkeypatch: pytest.MonkeyPa
     table["next_step"] = "Rebuild the replica (playbook replace_server)."
     compared = {"verdict": findings.DIFFERENT, "finished": True, "primary": "db1", "tables": [table]}
     monkeypatch.setattr(run._Run, "_restore_and_compare", lambda _self: compared)
+    monkeypatch.setattr(run._Run, "_require_same_timeline", lambda _self: None)
     backup = full(1.0, "mysqldump")
     outcome = run._Run(REQUEST, backup, print).outcome()
     for text in (outcome.report["next_step"], formatting.advice(outcome.compared or {})):
