@@ -72,6 +72,7 @@ def test_backups(tower):
     table = "lossless_drill.account"
     tower.launch("point_in_time", mysql_ha_restore_table=table)
     tower.launch("recover_table", mysql_ha_restore_table=table, mysql_ha_recover_action="discard")
+    tower.launch("recover_schema", mysql_ha_restore_schema="lossless_drill", mysql_ha_recover_action="discard")
     assert (
         tower.launch("restore_cluster", mysql_ha_restore_confirm="lab")["lossless_restore_cluster"]["verdict"]
         == "lossless"

@@ -103,6 +103,21 @@ def objections(order: Order, plan: Plan) -> Iterator[Reason]:
         )
 
 
+def gap_objections(plan: Plan, ends_early: str) -> Iterator[Reason]:
+    """Refuse to replace running servers with a "latest" state that ends at a gap in the archived binlog.
+
+    :param ends_early: why it ends there; empty if it does not, or if the operator gave a target.
+    """
+    running = [each.name for each in plan.overwritten if each.running]
+    if ends_early and running:
+        yield Reason(
+            "restore_unreachable",
+            f"{', '.join(running)} may have later transactions than any backup can restore: {ends_early}",
+            {"hosts": running},
+            "Take a full backup first. To discard those transactions, give a target (mysql_ha_restore_until).",
+        )
+
+
 def how_to_confirm(order: Order) -> str:
     return f"To proceed, add -e mysql_ha_restore_confirm={order.cluster}."
 

@@ -112,6 +112,7 @@ def start(
     lines = [plan.how_to_confirm(order)] if planned.overwritten and order != assumed else []
     reasons += [each for host in hosts for each in plan.incompatibilities(host, version, full.settings)]
     if not order.is_copy:
+        reasons += plan.gap_objections(planned, prediction.plan.ends_early)
         reasons += _running_elsewhere(order, contents, hosts, left_out)
     if reasons:
         raise Refusal.of(reasons).as_error()

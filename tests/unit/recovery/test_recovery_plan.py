@@ -70,6 +70,12 @@ def test_no_confirmation_covers_the_host_of_another_cluster():
     assert decide(ORDER, [empty(1, cluster="billing")])[1] == []
 
 
+def test_running_servers_are_not_replaced_by_a_latest_state_that_ends_at_a_gap():
+    live, lost = decide(CONFIRMED, [old(1)])[0], decide(CONFIRMED, [old(1, running=False)])[0]
+    assert [each.code for each in plan.gap_objections(live, "purged")] == ["restore_unreachable"]
+    assert not [*plan.gap_objections(live, ""), *plan.gap_objections(lost, "purged")]
+
+
 def test_resumed_restore_keeps_finished_clones_and_wipes_the_rest_without_confirmation():
     hosts = [cloned(1), cloned(2, running=False), empty(3, run_id="first", has_files=True)]
     found, codes = decide(ORDER, hosts, earlier(STARTED))

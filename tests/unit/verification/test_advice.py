@@ -18,7 +18,7 @@ REQUEST = run.Request("/nonexistent/backups", "ledger", "/nonexistent/copy", (),
 
 
 def test_differing_copy_is_not_treated_as_a_replica(monkeypatch: pytest.MonkeyPatch) -> None:
-    table = {"schema": "shop", "table": "orders", "replica": run.COPY, "verdict": findings.DIFFERENT}
+    table = {"schema": "shop", "table": "orders", "replica": run.COPY, "verdict": findings.DIFFERENT, "code": ""}
     table["next_step"] = "Rebuild the replica (playbook replace_server)."
     compared = {"verdict": findings.DIFFERENT, "finished": True, "primary": "db1", "tables": [table]}
     monkeypatch.setattr(run._Run, "_restore_and_compare", lambda _self: compared)
