@@ -16,8 +16,8 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run as full
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions as Method
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names, search, target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run as restoring
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search, target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RELAY_LOGS, RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
@@ -46,7 +46,7 @@ def restore(params: JsonObject) -> JsonObject:
         params["into"],
         RestoreSpec(restore_target, params.get("backup", ""), params.get("replay", RELAY_LOGS)),
         without=target.expand_gtids(params.get("without", ())),
-        tables=[search.parse_table_name(each) for each in params.get("tables", ())],
+        tables=[object_names.parse_table_name(each) for each in params.get("tables", ())],
         program=params.get("program", ""),
     )
     result = restoring.report(request, check_only=params.get("check", False))

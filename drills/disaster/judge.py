@@ -126,7 +126,7 @@ def reported(report: Mapping[str, Any], cluster: str, backups: Collection[str], 
     for field, wanted in (("cluster", cluster), ("parent", parent)):
         if wanted and restore.get(field) != wanted:
             wrong.append(f"{field} is {restore.get(field)!r} instead of {wanted!r}")
-    if restore.get("parent") and not int(restore.get("timeline") or 0) > int(restore["parent"]):
+    if restore.get("parent") and int(restore.get("timeline") or 0) <= int(restore["parent"]):
         wrong.append(f"timeline {restore.get('timeline')} does not follow its parent {restore['parent']}")
     return check("reported", wrong, f"timeline {restore.get('timeline')} from {restore.get('backup')}")
 

@@ -89,7 +89,7 @@ def _hosts(stage: Stage) -> SecondCluster:
 def _overlaps(stage: Stage, staging: SecondCluster, source: Mapping[str, Any]) -> Iterator[Check]:
     """Run with the confirmation, so that its absence cannot be the reason for the refusal."""
     production, vip = stage.servers, stage.cluster.access.address
-    replica = next(name for name in production.names if name != production.primary())
+    replica = min(set(production.names) - {production.primary()})
     with_vip, with_host = copy.deepcopy(staging.inventory), copy.deepcopy(staging.inventory)
     with_vip["vars"]["mysql_ha_vip_addresses"] = [vip]
     with_host["children"]["mysql"]["hosts"]["borrowed"] = staging.host(replica) | {"zone": "borrowed"}

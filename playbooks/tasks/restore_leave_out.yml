@@ -2,12 +2,7 @@
 # Removes the hosts of mysql_ha_restore_lost from the database hosts, for the rest of this run.
 - name: Record the remaining database hosts
   ansible.builtin.set_fact:
-    restore_left_out: >-
-      {%- set found = [] -%}
-      {%- for each in restore_all_members if each.name in restore_lost_names -%}
-      {%- set _ = found.append({'name': each.name, 'host': each.host, 'port': each.replication_port}) -%}
-      {%- endfor -%}
-      {{ found }}
+    restore_left_out: "{{ restore_all_members | selectattr('name', 'in', restore_lost_names) | list }}"
     mysql_ha_hosts: "{{ restore_all_members | map(attribute='name') | reject('in', restore_lost_names) | list }}"
   vars:
     restore_lost_names: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_lost') }}"

@@ -11,7 +11,7 @@
       lossless.mysql_ha.mysql_restore_member:
         state: registered
         checkpoint: "{{ restore_branched_checkpoint }}"
-        members: "{{ query('lossless.mysql_ha.members') }}"
+        new_members: "{{ query('lossless.mysql_ha.members') }}"
         acknowledgements: "{{ server_wait_for_replica_count }}"
         acknowledgement: "{{ server_acknowledgement }}"
         innodb_cluster: "{{ restore_is_group }}"

@@ -17,7 +17,7 @@
     state: seeded
     checkpoint: "{{ restore_plan.checkpoint }}"
     hosts: "{{ restore_hosts | map('extract', hostvars, 'restore_new_state') | list }}"
-    members: "{{ query('lossless.mysql_ha.members') }}"
+    new_members: "{{ query('lossless.mysql_ha.members') }}"
     primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_first_primary') }}"
   run_once: true
   delegate_to: "{{ restore_source }}"

@@ -86,7 +86,7 @@ options:
     elements: str
     default: []
   left_out:
-    description: The lost members that are still in the inventory, each with C(name), C(host) and C(port).
+    description: The lost members that are still in the inventory, as in O(new_members).
     type: list
     elements: dict
     default: []
@@ -98,7 +98,7 @@ options:
   checkpoint:
     description: The C(checkpoint) result of the previous step.
     type: dict
-  members:
+  new_members:
     description: For V(seeded), the members of the new cluster, as the lookup C(lossless.mysql_ha.members) returns them.
     type: list
     elements: dict
@@ -276,7 +276,7 @@ SPEC = {
     "left_out": {"type": "list", "elements": "dict", "default": []},
     "hosts": {"type": "list", "elements": "dict", "default": []},
     "checkpoint": {"type": "dict"},
-    "members": {"type": "list", "elements": "dict", "default": []},
+    "new_members": {"type": "list", "elements": "dict", "default": []},
     "primary": {"type": "str", "default": ""},
     "accounts": {"type": "list", "elements": "dict", "default": []},
     "passwords": {"type": "dict", "default": {}, "no_log": True},
@@ -321,7 +321,8 @@ class Steps:
         self.listener = Listener(params["port"], *files)
 
     def planned(self):
-        return run.start(self.order, self.request, self.hosts, self.params["left_out"], check_only=self.check_mode)
+        left_out = [Member(**each) for each in self.params["left_out"]]
+        return run.start(self.order, self.request, self.hosts, left_out, check_only=self.check_mode)
 
     def archived(self):
         user = next((each.user for each in self.accounts.wanted if each.duty == STREAM), "")
@@ -342,7 +343,7 @@ class Steps:
         )
 
     def seeded(self):
-        members = [Member(**each) for each in self.params["members"]]
+        members = [Member(**each) for each in self.params["new_members"]]
         return run.seeded(self.params["into"], self.run_id, self.hosts, members, self.params["primary"])
 
     def branched(self):

@@ -80,7 +80,7 @@ options:
   data_bandwidth:
     description: The limit of the clone in MiB/s.
     type: int
-  members:
+  new_members:
     description: For V(registered), the members, as the lookup C(lossless.mysql_ha.members) returns them.
     type: list
     elements: dict
@@ -195,7 +195,7 @@ SPEC = {
     "clone_password": glue.CLONE_SPEC["clone_password"],
     "replication_ca": glue.REPLICATION_SPEC["replication_ca"],
     "data_bandwidth": {"type": "int"},
-    "members": {"type": "list", "elements": "dict", "default": []},
+    "new_members": {"type": "list", "elements": "dict", "default": []},
     "acknowledgements": {"type": "int", "default": 1},
     "acknowledgement": {"type": "str", "choices": ["disk", "memory"], "default": "disk"},
     "innodb_cluster": {"type": "bool", "default": False},
@@ -227,7 +227,7 @@ def clone(local, params, _warn):
 
 
 def register(local, params, _warn):
-    members = [Member(**each) for each in params["members"]]
+    members = [Member(**each) for each in params["new_members"]]
     layout = new_server.Layout(members, params["acknowledgements"], params["acknowledgement"], params["innodb_cluster"])
     return glue.Outcome(new_server.register(local, Checkpoint.of(params["checkpoint"]), layout), {})
 

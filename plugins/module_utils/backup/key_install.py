@@ -103,7 +103,7 @@ def _parse(text: str, name: str) -> bytes:
 @contextlib.contextmanager
 def _locked(key_file: str) -> Iterator[None]:
     """Exclude concurrent runs by locking the key file's directory, or its nearest ancestor that exists."""
-    directory = next(each for each in Path(key_file).absolute().parents if each.exists())
+    directory = next((each for each in Path(key_file).absolute().parents if each.exists()), Path("/"))
     handle = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
     try:
         fcntl.flock(handle, fcntl.LOCK_EX)

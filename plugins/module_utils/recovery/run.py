@@ -87,13 +87,13 @@ def start(
     order: Order,
     request: restore.Request,
     hosts: Sequence[HostState],
-    left_out: Sequence[Mapping[str, Any]],
+    left_out: Sequence[Member],
     *,
     check_only: bool,
 ) -> dict[str, Any]:
     """Plan the restore, and record its start unless ``check_only`` is set.
 
-    :param left_out: the inventory's members that were declared lost, as ``{name, host, port}``.
+    :param left_out: the inventory's members that were declared lost.
     :raises HaError: it was refused, with all reasons in the evidence. Nothing was changed.
     """
     file, now = CheckpointFile(request.into), time.time()
@@ -167,7 +167,7 @@ def _to_the_end(request: restore.Request, contents: Contents) -> bool:
 
 
 def _running_elsewhere(
-    order: Order, contents: Contents, hosts: Sequence[HostState], left_out: Sequence[Mapping[str, Any]]
+    order: Order, contents: Contents, hosts: Sequence[HostState], left_out: Sequence[Member]
 ) -> list[Reason]:
     status = contents.status
     if status is not None and status.state == "streaming" and time.time() - status.at < _STATUS_AGE:
@@ -175,7 +175,8 @@ def _running_elsewhere(
         if source not in {each.server_uuid for each in hosts}:
             return [survivors.still_running(status.source)]
     peers = [peer for each in hosts for peer in each.peers if peer["name"] not in order.lost]
-    return list(survivors.objections([*peers, *left_out], hosts))
+    peers += [{"name": each.name, "host": each.host, "port": each.replication_port} for each in left_out]
+    return list(survivors.objections(peers, hosts))
 
 
 def archive(

@@ -40,7 +40,6 @@ from ..refusal import Reason, Refusal
 from . import wait_for_archiver
 from .changed_rows import RowChanges, is_wanted, summarize_changes
 from .object_names import parse_names
-from .object_names import parse_table_name as parse_table_name
 from .target import Moment, Newest
 from .timeline_choice import choose_timeline
 from .timestamps import parse

@@ -205,6 +205,13 @@ argument_specs:
             installs nothing.
         type: str
         choices: [distribution, mysql_repository, percona_repository, present]
+  prepare_restore:
+    short_description: Make a host able to restore, without any database host
+    description:
+      - Installs the programs, the library, the users and the key, and starts no service. It takes the variables of the
+        entry point C(main).
+      - Downloads what the recovery target needs from the off-site copy, unless the repository has it.
+    options: {}
   place:
     short_description: Create the directory for restored copies
     description:

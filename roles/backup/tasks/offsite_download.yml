@@ -39,7 +39,7 @@
           human_readable }}, with the full backups {{ __backup_planned.fulls | join(', ') or '(none)' }} and
           {{ __backup_planned.files }} closed binlog files.{{ ' The repository there has no full backup, and is replaced.'
           if __backup_planned.replaces | default(false) else '' }}
-      when: __backup_planned.changed
+      when: __backup_planned.changed  # noqa: no-handler - a field of the plan, not a task result
 
     - name: Off-site | Run the download with temporary credentials
       ansible.builtin.include_tasks: offsite_download_run.yml

@@ -44,7 +44,7 @@
         stdin: "{{ __backup_request | combine({'rclone_config': __backup_lent}) | to_json }}"
         chdir: /
       async: 2592000
-      poll: "{{ 1 if __backup_planned.size < 10 * 1024 ** 3 else 15 }}"
+      poll: "{{ 1 if __backup_planned.size < '10G' | human_to_bytes else 15 }}"
       register: __backup_brought
       changed_when: true
 

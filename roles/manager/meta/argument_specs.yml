@@ -104,6 +104,11 @@ argument_specs:
           - Seconds to wait for the manager's first poll after a start, and for a running failover to end before a
             restart.
         type: int
+  backup_host:
+    short_description: Tell a host's manager where the backup catalogue is
+    description:
+      - Changes no other setting, and does not start a stopped manager. A manager that is installed later uses it too.
+    options: {}
   watched:
     short_description: List the clusters that a host's manager monitors
     description:

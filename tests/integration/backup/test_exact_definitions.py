@@ -20,6 +20,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from module_runner import ROOT, Call, play
 from odd_definitions import BEHAVIOUR, ODD, OTHER_CLIENTS
+
+# pylint: disable-next=unused-import
 from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401
 from waiting import eventually
 

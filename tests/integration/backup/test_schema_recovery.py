@@ -277,7 +277,7 @@ def test_swap_of_a_changed_schema_keeps_what_it_replaces(recovery: Recovery) -> 
     kept = re.findall(r"`hr`\.`\w+__before_\w+`", said)
     assert len(s1.sql(f"SELECT * FROM {kept[0]}")) == 3 and "dept" in kept[0]
     assert b"3 * n" in s1.sql(f"SELECT statement FROM {kept[-1]} WHERE name = 'twice'")[0]["statement"]
-    s1.sql(said[said.index("DROP TABLE") :].split("\n")[0])
+    s1.sql(said[said.index("DROP TABLE") :].partition("\n")[0])
     assert recovery.replica_agrees() and not recovery.leftovers()
 
 

@@ -14,6 +14,8 @@ import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from module_runner import ROOT
+
+# pylint: disable-next=unused-import
 from test_full import REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401 - fixtures
 from waiting import eventually
 from xa_client import prepare, xid

@@ -51,7 +51,8 @@ def test_open_file_is_kept_and_one_timeline_starts_after_any_interruption(tmp_pa
         if reached == point:
             raise Killed
 
-    with monkeypatch.context() as patch, pytest.raises(Killed) if point else contextlib.nullcontext():
+    interruption = pytest.raises(Killed) if point else contextlib.nullcontext()
+    with interruption, monkeypatch.context() as patch:
         patch.setattr(fault_points, "reach", reach)
         begin(repository, codec)
     entry = begin(repository, codec)

@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, union
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search, timestamps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names, timestamps
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import (
     Before,
     Moment,
@@ -129,11 +129,15 @@ def test_invalid_timestamp_is_refused(text: str) -> None:
 
 
 def test_table_names_are_parsed_with_and_without_backticks() -> None:
-    assert search.parse_table_name("shop.orders") == search.parse_table_name("`shop`.`orders`") == ("shop", "orders")
-    assert search.parse_table_name("my-shop.2024_orders") == ("my-shop", "2024_orders")
+    assert (
+        object_names.parse_table_name("shop.orders")
+        == object_names.parse_table_name("`shop`.`orders`")
+        == ("shop", "orders")
+    )
+    assert object_names.parse_table_name("my-shop.2024_orders") == ("my-shop", "2024_orders")
     for text in ("orders", "shop.", ".orders", "`a`.`b` x"):
         with pytest.raises(HaError):
-            search.parse_table_name(text)
+            object_names.parse_table_name(text)
 
 
 def test_gtid_sets_are_expanded_to_single_gtids() -> None:

@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_reader import TransactionReader
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import changed_rows, search
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import changed_rows, object_names, search
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder, row_builder, samples
 
 FIELDS = [row_builder.integer(3, 4)]
@@ -29,7 +29,7 @@ def did(kind, table, rows):
 def found(tmp_path, data, **more):
     path = tmp_path / "binlog.000001"
     path.write_bytes(data)
-    sought = search.SearchCriteria(search.parse_table_name("bank.orders"), **more)
+    sought = search.SearchCriteria(object_names.parse_table_name("bank.orders"), **more)
     return search.search([search.File(str(path), len(data))], sought, None)
 
 
