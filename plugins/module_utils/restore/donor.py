@@ -197,7 +197,6 @@ def serve(copy: RestoredCopy, options: Sequence[str], listener: Listener, progra
         f"--ssl-cert={listener.certificate}",
         f"--ssl-key={listener.certificate_key}",
         "--plugin-load-add=mysql_clone.so",
-        "--plugin-load-add=auth_socket.so",
         "--loose-group-replication-start-on-boot=OFF",
     ]
     if not copy.runs_with(network_options):

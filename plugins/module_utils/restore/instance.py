@@ -29,7 +29,12 @@ RESTORED, LOGIN, DATA = "restored.json", "login.cnf", "data"
 MARK = ".lossless-restored-copy"
 _LONGEST_SOCKET = 100
 _POLL_INTERVAL = 0.1
-_OPTIONS = (*ISOLATION_OPTIONS, "--report-host=restored-copy", "--max-allowed-packet=1G")
+_OPTIONS = (
+    *ISOLATION_OPTIONS,
+    "--report-host=restored-copy",
+    "--max-allowed-packet=1G",
+    "--plugin-load-add=auth_socket.so",
+)
 
 
 class RestoredCopy:
