@@ -1,5 +1,10 @@
 ---
 # Finds everything in the inventory that would stop a restore halfway, and reads each database host. Changes no data.
+- name: Record the start, for the RTO
+  ansible.builtin.set_fact:
+    restore_began: "{{ now().timestamp() }}"
+  run_once: true
+
 - name: Gather the facts
   ansible.builtin.setup:
   ignore_unreachable: true

@@ -30,6 +30,7 @@
       lossless.mysql_ha.mysql_restore_cluster:
         state: planned
         hosts: "{{ restore_inspections }}"
+        elapsed: "{{ now().timestamp() - hostvars[restore_hosts | first].restore_began }}"
         left_out: "{{ restore_left_out | default([]) }}"
         confirm: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_confirm') }}"
         again: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') }}"

@@ -85,6 +85,10 @@ options:
     type: list
     elements: str
     default: []
+  elapsed:
+    description: For V(planned), the seconds since the restore was started. They count towards the RTO.
+    type: float
+    default: 0.0
   left_out:
     description: The lost members that are still in the inventory, as in O(new_members).
     type: list
@@ -273,6 +277,7 @@ SPEC = {
     "confirm": {"type": "str", "default": ""},
     "again": {"type": "str", "default": ""},
     "lost": {"type": "list", "elements": "str", "default": []},
+    "elapsed": {"type": "float", "default": 0.0},
     "left_out": {"type": "list", "elements": "dict", "default": []},
     "hosts": {"type": "list", "elements": "dict", "default": []},
     "checkpoint": {"type": "dict"},
@@ -310,7 +315,13 @@ class Steps:
             keeps_events_disabled=True,
         )
         self.order = Order(
-            params["cluster"], source, self.request.asked, params["confirm"], params["again"], params["lost"]
+            params["cluster"],
+            source,
+            self.request.asked,
+            params["confirm"],
+            params["again"],
+            params["lost"],
+            params["elapsed"],
         )
         self.hosts = [HostState.of(each) for each in params["hosts"]]
         self.run_id = (params["checkpoint"] or {}).get("run_id")

@@ -75,6 +75,7 @@ class Order:
     :param confirm: the name of the cluster whose data may be overwritten.
     :param again: the ID of an earlier restore that is not to be resumed.
     :param lost: the old members that the operator has declared lost.
+    :param elapsed: the seconds since the operator gave the command, which include any download.
     """
 
     cluster: str
@@ -83,6 +84,7 @@ class Order:
     confirm: str = ""
     again: str = ""
     lost: Sequence[str] = ()
+    elapsed: float = 0.0
 
     @property
     def is_copy(self) -> bool:

@@ -96,7 +96,7 @@ def start(
     :param left_out: the inventory's members that were declared lost.
     :raises HaError: it was refused, with all reasons in the evidence. Nothing was changed.
     """
-    file, now = CheckpointFile(request.into), time.time()
+    file, now = CheckpointFile(request.into), time.time() - order.elapsed
     run_id = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
     planned = plan.decide(order, hosts, file.read(), run_id=run_id, now=now)
     checkpoint = planned.checkpoint
