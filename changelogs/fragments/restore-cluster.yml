@@ -6,3 +6,5 @@ minor_changes:
   - >-
     add_replica - a survivor of a restored cluster that is listed in ``mysql_ha_expendable`` gets a new ``server_uuid``. Other
     playbooks refuse it with ``server_retired``.
+bugfixes:
+  - manager - the status, ``mysql-ha backups`` and the backup metrics now include InnoDB Clusters.

@@ -13,6 +13,7 @@ from ..group import read, status
 from ..group.state import ONLINE, RECOVERING, UNREACHABLE, Snapshot
 from ..server.state import FAILED, NoAnswer
 from . import readiness, verdict
+from .backups import Backups
 from .config import ClusterConfig
 
 POLL_INTERVAL = 1.0
@@ -93,14 +94,21 @@ class _Monitor:
 
     def _run(self) -> None:
         config, last = self.config, ""
-        with contextlib.closing(read.pool(config.members, config.login, connect_within=TIMEOUT)) as pool:
+        backups = Backups(lambda name, why: self._log(f"{name}: backups: {why}"))
+        pool = read.pool(config.members, config.login, connect_within=TIMEOUT)
+        with contextlib.closing(backups), contextlib.closing(pool):
             while not self.end.is_set():
                 try:
                     snapshot = read.snapshot(pool, config.name, within=TIMEOUT)
                 except HaError as error:
                     silent = {each.name: NoAnswer(each.name, FAILED, error.message) for each in config.members}
                     snapshot = Snapshot(config.name, config.members, {}, silent)
-                self.entry = entry(config, snapshot, self.entry, time.time())
+                backups.tick(config)
+                known = backups.of(config.name)
+                self.entry = {
+                    **entry(config, snapshot, self.entry, time.time()),
+                    "backups": known.as_json() if known is not None else None,
+                }
                 state = f"{config.name}: {self.entry['group']['status']}, primary {self.entry['primary'] or 'none'}"
                 if state != last:
                     self._log(last := state)

@@ -26,8 +26,8 @@ from waiting import DEFAULT_TIMEOUT, eventually
 
 MANAGER, PASSWORD = "lossless_manager", "manager'\\canary%s"
 ACCOUNT = accounts.Account(MANAGER, "%", accounts.MANAGER)
-DENIED = {1044, 1045, 1142, 1143, 1227, 1370, 1410}
-"""The access-denied errors: for a database, table, column or privilege, and for creating users with GRANT."""
+DENIED = {1044, 1045, 1142, 1143, 1227, 1370, 1401, 1410}
+"""The access-denied errors: for an object or privilege, for XA RECOVER, and for creating users with GRANT."""
 
 
 def make_account(server: scratch.Server) -> None:
@@ -198,6 +198,7 @@ NEEDED = {
     ("REPLICATION_SLAVE_ADMIN", ON_ALL): "STOP REPLICA FOR CHANNEL ''",
     ("SYSTEM_VARIABLES_ADMIN", ON_ALL): "SET GLOBAL rpl_semi_sync_replica_enabled = OFF",
     ("CONNECTION_ADMIN", ON_ALL): "SET GLOBAL offline_mode = OFF",
+    ("XA_RECOVER_ADMIN", ON_ALL): "XA RECOVER CONVERT XID",
     ("SERVICE_CONNECTION_ADMIN", ON_ALL): "SELECT 1",
     ("SELECT", "performance_schema.*"): "SELECT COUNT(*) FROM performance_schema.replication_connection_status",
     ("SELECT (User)", "mysql.user"): "SELECT User FROM mysql.user",

@@ -174,9 +174,14 @@ def _assess_group(cluster: Fields, now: float) -> Assessment:
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
     well = cluster.get("verdict") == "healthy" and not _is_stale(cluster, now)
     level = WELL if well else PERSON if wake_at is not None and now >= wake_at else NOTICE
+    state = f"InnoDB Cluster {mapping(cluster['group']).get('status', 'not polled yet')}"
+    backups = _backup_problem(cluster, now) if well else None
+    if backups is not None:
+        why = (f"Backups: {backups.headline}.", *backups.why)
+        return Assessment(NOTICE, state, "backups need attention", why, backups.next_step)
     return Assessment(
         level,
-        f"InnoDB Cluster {mapping(cluster['group']).get('status', 'not polled yet')}",
+        state,
         next_step=""
         if well
         else "Start mysqld where it is down, then run the playbook lossless.mysql_ha.recover_cluster.",
