@@ -20,7 +20,7 @@ GRANTS: dict[str, dict[str, str]] = {
     "admin": {
         ALL: "PROCESS, RELOAD, EVENT, SHOW VIEW, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN,"
         " SYSTEM_VARIABLES_ADMIN, SESSION_VARIABLES_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN,"
-        " CLONE_ADMIN, SET_ANY_DEFINER",
+        " CLONE_ADMIN, XA_RECOVER_ADMIN, SET_ANY_DEFINER",
         "performance_schema.*": "SELECT",
         "mysql.*": "SELECT",
         "mysql_innodb_cluster_metadata.*": "SELECT",
@@ -28,7 +28,7 @@ GRANTS: dict[str, dict[str, str]] = {
     },
     "manager": {
         ALL: "PROCESS, RELOAD, EVENT, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN,"
-        " CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, SET_ANY_DEFINER",
+        " CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN, SET_ANY_DEFINER",
         "performance_schema.*": "SELECT",
         "mysql.user": "SELECT (Host, User, account_locked)",
         "mysql.tables_priv": "SELECT (Db, Table_name, Table_priv, User)",
