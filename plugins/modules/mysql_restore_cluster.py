@@ -313,6 +313,7 @@ class Steps:
             without=expand_gtids(params["without"]),
             key=key,
             keeps_events_disabled=True,
+            server_options=donor.SERVER_OPTIONS,
         )
         self.order = Order(
             params["cluster"],

@@ -24,6 +24,8 @@ from ..server.state import TermRow
 from .local_host import read_peers
 from .model import Checkpoint
 
+SERVER_OPTIONS = ("--plugin-load-add=auth_socket.so",)
+"""The copy needs this plugin for the account of the hosts' root users. The members load it from their option file."""
 _WITHIN = 60.0
 _PROBE = "lossless_password_probe"
 # The drills' account is an application's: no role creates it.

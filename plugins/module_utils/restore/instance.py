@@ -29,12 +29,7 @@ RESTORED, LOGIN, DATA = "restored.json", "login.cnf", "data"
 MARK = ".lossless-restored-copy"
 _LONGEST_SOCKET = 100
 _POLL_INTERVAL = 0.1
-_OPTIONS = (
-    *ISOLATION_OPTIONS,
-    "--report-host=restored-copy",
-    "--max-allowed-packet=1G",
-    "--plugin-load-add=auth_socket.so",
-)
+_OPTIONS = (*ISOLATION_OPTIONS, "--report-host=restored-copy", "--max-allowed-packet=1G")
 
 
 class RestoredCopy:

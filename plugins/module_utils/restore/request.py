@@ -32,6 +32,7 @@ class Request:
     :param without: transactions to skip.
     :param tables: the only tables needed. They are restored on their own if possible; otherwise everything is.
     :param keeps_events_disabled: disable the events that were disabled on the primary at the time of the backup.
+    :param server_options: more options for the finished copy's mysqld.
     :param workers: number of applier threads and of reader threads.
     :param program: path of mysqld, if it is not found by name.
     :param start_stopped: without a target, start the stopped copy of an earlier run although it may be outdated.
@@ -48,6 +49,7 @@ class Request:
     program: str = ""
     timeouts: Timeouts = Timeouts()
     keeps_events_disabled: bool = False
+    server_options: Sequence[str] = ()
     start_stopped: bool = False
 
     @property

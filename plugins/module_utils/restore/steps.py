@@ -217,7 +217,10 @@ class RestoreJob:
             "moment": utc(moment),
             "login": os.path.join(self._copy.directory, LOGIN),
             "asked": request.asked,
-            "options": [f"--{name.replace('_', '-')}={value}" for name, value in full.settings.items()],
+            "options": [
+                *(f"--{name.replace('_', '-')}={value}" for name, value in full.settings.items()),
+                *request.server_options,
+            ],
         }
         self._copy.mark_complete(metadata)
         self._phases.end("settling")
