@@ -41,11 +41,15 @@ class Run:
 
 
 class Playbooks:
-    """Playbook runs against one inventory, by default the lab's. ``variables`` are passed to every run."""
+    """Playbook runs against one inventory, by default the lab's. ``variables`` are passed to every run.
+
+    :ivar collections: a collections path to use instead of this checkout's.
+    """
 
     def __init__(self, directory: Path, inventory: Path | None = None, **variables: Any) -> None:
         self._directory, self._inventory = directory, inventory
         self.variables = variables
+        self.collections: Path | None = None
 
     def run(self, playbook: str, *options: str, **variables: Any) -> Run:
         """Run a playbook that must succeed.
@@ -76,6 +80,7 @@ class Playbooks:
         began = time.time()
         with log.open("w") as output:
             environment = {**access.environment(), "PYTHONUNBUFFERED": "1", "ANSIBLE_NOCOLOR": "1"}
+            environment |= {"ANSIBLE_COLLECTIONS_PATH": str(self.collections)} if self.collections else {}
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment)
         try:
             _wait(process, log, kill_when)

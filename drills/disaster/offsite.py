@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from drills.comeback.judge import Check
 from drills.disaster import judge
 from drills.disaster.judge import Kept
-from drills.disaster.mutants import UPLOAD_STALLS
 from drills.disaster.object_store import REMOTE, ObjectStore
 from drills.disaster.stage import Stage, settled
 from harness.archive import CONFIGURATION
@@ -47,8 +46,6 @@ def site_lost(stage: Stage) -> Iterator[Check]:
             hint=f"see on {HOST}: journalctl -u lossless-mysql-ha-offsite",
             every=2.0,
         )
-        if stage.mutant == UPLOAD_STALLS:
-            stage.hosts.run(HOST, "systemctl", "stop", "lossless-mysql-ha-offsite*")
         load.wait()
     log_progress(f"no application writes for {BOUND} s")
     time.sleep(BOUND)
@@ -84,7 +81,8 @@ def _install_operator_files(stage: Stage, store: ObjectStore, key: str) -> None:
 
 
 def _deploy_default_backups(stage: Stage) -> None:
-    """Replace the encrypted repository, which other drills could not read."""
+    """Replace the encrypted repository, which other drills could not read, and a mutant's services."""
+    stage.playbooks.collections = None
     stage.archive.wipe()
     for name in _SETTINGS:
         del stage.playbooks.variables[name]

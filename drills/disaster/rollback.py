@@ -13,7 +13,6 @@ from drills.comeback.judge import Check
 from drills.disaster import judge
 from drills.disaster.application import Load
 from drills.disaster.judge import Sighting
-from drills.disaster.mutants import CONFIRMATION_ASSUMED
 from drills.disaster.stage import RESTORE, Stage, attempt, settled
 from drills.unattended.stage import GONE
 from harness.access import Endpoint
@@ -81,11 +80,8 @@ def _confirmed(stage: Stage, target: float) -> dict[str, Any]:
 
 
 def _unconfirmed(stage: Stage, target: float, uuids: Mapping[str, str]) -> Check:
-    variables = _confirmed(stage, target)
-    if stage.mutant != CONFIRMATION_ASSUMED:
-        del variables["mysql_ha_restore_confirm"]
     configuration, repository, primary = stage.configuration(), stage.archive.files(), stage.servers.primary()
-    done = stage.playbooks.attempt(RESTORE, **variables)
+    done = stage.playbooks.attempt(RESTORE, mysql_ha_restore_until=judge.format_time(target))
     changes = [
         *judge.changes(uuids, stage.servers.uuids()),
         *judge.changes(configuration, stage.configuration()),

@@ -13,7 +13,7 @@ import pymysql
 
 from drills.comeback.judge import Check, check
 from drills.comeback.stage import RUN_ERRORS
-from drills.disaster import judge
+from drills.disaster import judge, mutants
 from drills.disaster.application import ENABLED_EVENTS, Load, Shop
 from drills.disaster.judge import History, Write
 from harness.archive import CONFIGURATION, COPIES, Archive
@@ -70,6 +70,8 @@ class Stage:
         )
         self.archive, self.shop = Archive(self.hosts, HOST), Shop()
         self.playbooks = Playbooks(directory, mysql_ha_innodb_cluster=self.servers.group)
+        if mutant:
+            self.playbooks.collections = mutants.install(mutants.MUTANTS[mutant], directory / "collections")
         self.facts: dict[str, Any] = {}
         self.cleanups: list[Callable[[], object]] = []
         self._accounts: set[str] = set()

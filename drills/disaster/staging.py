@@ -11,7 +11,6 @@ from typing import Any
 from drills.comeback.judge import Check, check
 from drills.disaster import application, judge
 from drills.disaster.application import logs_in
-from drills.disaster.mutants import EVENTS_ON
 from drills.disaster.stage import RESTORE, Stage, attempt, settled
 from harness.archive import CONFIGURATION
 from harness.backup_host import HOST
@@ -47,12 +46,11 @@ def copied(stage: Stage) -> Iterator[Check]:
             yield from _overlaps(stage, staging, source)
 
         inventory = staging.write_inventory(stage.directory / "inventory" / "hosts.yml")
-        done = Playbooks(stage.directory, inventory, **source).run(RESTORE)
+        playbooks = Playbooks(stage.directory, inventory, **source)
+        playbooks.collections = stage.playbooks.collections
+        done = playbooks.run(RESTORE)
         stage.facts["restores"] = [{"seconds": round(done.seconds), **done.report.get("restore", {})}]
         yield judge.reported(done.report, NAME, stage.archive.full_backups())
-        if stage.mutant == EVENTS_ON:
-            enable = f"SET GLOBAL event_scheduler = ON; ALTER EVENT {application.SCHEMA}.after_backup ENABLE"
-            stage.hosts.sql(servers.primary(), enable)
         yield attempt("events", lambda: judge.events(stage.shop.running_events(servers), servers.primary(), ()))
         yield settled("replicated", servers.problems, f"{len(servers.names)} members")
         yield stage.has_rows("exact", load, judge.history(uuids.values(), target), servers)

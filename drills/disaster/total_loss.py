@@ -10,7 +10,6 @@ from drills.comeback.judge import Check, check
 from drills.disaster import judge
 from drills.disaster.application import Load
 from drills.disaster.judge import History, Kept
-from drills.disaster.mutants import STOPS_EARLY
 from drills.disaster.stage import RESTORE, Stage, attempt, settled
 from harness.hosts import KILLED
 from harness.progress import log_progress
@@ -31,7 +30,7 @@ def _total_loss(stage: Stage, *, kills: bool) -> Iterator[Check]:
     servers = stage.servers
     with stage.load() as load:
         backup, old = stage.prepare(load), servers.uuids()
-        early = stage.moment(load)
+        stage.moment(load)
         log_progress("wiping all data directories")
         servers.wipe()
         time.sleep(_STATUS_SECONDS)
@@ -41,8 +40,7 @@ def _total_loss(stage: Stage, *, kills: bool) -> Iterator[Check]:
             yield _kill_repeatedly(stage, load, old)
         elif not stage.mutant:
             yield _check_mode(stage, archived_until)
-        target = {"mysql_ha_restore_until": judge.format_time(early)} if stage.mutant == STOPS_EARLY else {}
-        report = stage.restore(**target).report
+        report = stage.restore().report
         yield judge.reported(report, stage.name, stage.archive.full_backups())
         yield stage.serves(load, old)
 

@@ -7,7 +7,7 @@ import pytest
 
 from drills.disaster import judge, run
 from drills.disaster.judge import Kept, Sighting, Write
-from drills.disaster.mutants import MUTANTS
+from drills.disaster.mutants import MUTANTS, install
 
 WRITES = [
     Write(1, "old", 10.0, 10.1, True),
@@ -144,6 +144,16 @@ def test_pause_includes_both_ends_and_addresses_match_whole():
 def test_each_drill_has_a_mutant_with_a_known_check():
     assert {each.drill for each in MUTANTS.values()} == set(run.DRILLS)
     assert {each.check for each in MUTANTS.values()} <= set(judge.TITLES)
+
+
+@pytest.mark.parametrize("mutant", MUTANTS.values(), ids=MUTANTS)
+def test_mutant_applies_to_the_current_source(mutant, tmp_path):
+    root = install(mutant, tmp_path) / "ansible_collections/lossless/mysql_ha"
+    for edit in mutant.edits:
+        text = (root / edit.path).read_text()
+        assert edit.old not in text
+        if edit.path.endswith(".py"):
+            compile(text, edit.path, "exec")
 
 
 @pytest.mark.parametrize(("last", "count"), [("", 3), ("events", 2)])
