@@ -211,8 +211,16 @@
   gather_facts: true
   become: true
   any_errors_fatal: true
+  vars_files: *shared
   roles:
     - role: lossless.mysql_ha.backup
+  tasks:
+    # The original's backups roll forward into a restored cluster, but not into a copy.
+    - name: Give the copy its first full backup
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: start_full
+      when: restore_is_copy and restore_plan.checkpoint.phase != 'finished'
 
 - name: Deploy the manager, where the inventory has hosts for it or it is installed
   hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"

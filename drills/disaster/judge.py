@@ -37,6 +37,7 @@ TITLES = {
     "fenced": "The lost primary never takes a write, holds the VIP or replicates when it returns",
     "readded": "The lost host becomes a member again",
     "secrets": "The copy has its own CA, and neither cluster accepts the other's passwords",
+    "backed_up": "The copy has its own full backup",
     "isolated": "The copy has no connection to production",
     "repository": "Production's repository and backup configuration are unchanged",
     "undisturbed": "Production serves throughout",

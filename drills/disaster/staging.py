@@ -12,7 +12,7 @@ from drills.comeback.judge import Check, check
 from drills.disaster import application, judge
 from drills.disaster.application import logs_in
 from drills.disaster.stage import RESTORE, Stage, attempt, settled
-from harness.archive import CONFIGURATION
+from harness.archive import CONFIGURATION, Archive
 from harness.backup_host import HOST
 from harness.playbooks import Playbooks
 from harness.second_cluster import SecondCluster
@@ -60,6 +60,9 @@ def copied(stage: Stage) -> Iterator[Check]:
         yield attempt("secrets", lambda: _secrets(stage, staging))
         yield attempt("serving", lambda: _serves(stage, staging))
         yield settled("manager", lambda: _manager_problems(stage, staging), "healthy, and a failover is possible")
+        own = Archive(stage.hosts, staging.backup)
+        own.wait_for_full_backup()
+        yield check("backed_up", [] if own.full_backups() else ["it has none"], ", ".join(own.full_backups()))
         yield attempt("isolated", lambda: _isolated(stage, staging))
 
         changes = judge.repository_changes(repository, stage.archive.files())
@@ -75,7 +78,7 @@ def copied(stage: Stage) -> Iterator[Check]:
 
 def _hosts(stage: Stage) -> SecondCluster:
     """Create the spare hosts. Like all hosts that receive a clone, they need production's site-specific settings."""
-    staging = SecondCluster(stage.hosts, NAME, 2)
+    staging = SecondCluster(stage.hosts, NAME, 3)
     stage.cleanups.append(staging.remove)
     staging.inventory["children"]["production_backup"] = {"hosts": {HOST: staging.host(HOST)}}
     if stage.hosts.lab.config.untidy:

@@ -224,7 +224,7 @@ restore:
   description: >-
     The result: C(backup), C(timeline), C(parent), C(gtid_executed), C(restored_to), C(discarded), C(rpo_seconds) and
     C(rto_seconds). C(complete) says that the old primary was fenced and fully archived; otherwise the RPO is an upper
-    bound.
+    bound. C(parent) is 0 for a copy, whose timelines are unrelated to the original's.
   returned: with O(state=finished)
   type: dict
 summary:

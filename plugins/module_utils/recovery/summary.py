@@ -96,7 +96,7 @@ def result(checkpoint: Checkpoint, *, serving_at: float) -> dict[str, Any]:
         "source_cluster": checkpoint.source_cluster,
         "backup": restored["backup"],
         "timeline": checkpoint.timeline,
-        "parent": restored["timeline"],
+        "parent": 0 if checkpoint.is_copy else restored["timeline"],
         "gtid_executed": restored["gtid_executed"],
         "restored_to": restored["moment"],
         "discarded": restored["discarded"],

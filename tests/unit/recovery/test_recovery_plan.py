@@ -196,6 +196,8 @@ def test_rpo_is_zero_only_if_the_fenced_primary_was_archived_and_nothing_discard
     report = summary.result(checkpoint, serving_at=301.0)
     assert (report["rpo_seconds"], report["rto_seconds"]) == (seconds, 300)
     assert list(summary.outcome(report))[1].startswith(sentence)
+    assert report["parent"] == 1
+    assert summary.result(dataclasses.replace(checkpoint, source_cluster="other"), serving_at=301.0)["parent"] == 0
 
 
 def test_stopped_server_with_unarchived_transactions_is_named():
