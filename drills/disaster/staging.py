@@ -23,7 +23,8 @@ from lab import hosts as lab_hosts
 NAME = "staging"
 LONGEST_PAUSE = 10.0
 _DUTIES = ("admin", "manager", "monitor", "reconcile", "keeper", "clone", "stream", "backup")
-_CONNECTIONS = f"ss -Htn state established; grep -rhI '' {CONFIGURATION}"
+_CONNECTIONS = f"ss -Htn state established; grep -rhI --exclude='*.ext' '' {CONFIGURATION}"
+"""The CA's ``.ext`` files list the addresses in the certificates that it issued, including the clone donor's."""
 _SOURCES = "SELECT HOST FROM performance_schema.replication_connection_configuration"
 
 

@@ -212,6 +212,11 @@ argument_specs:
         entry point C(main).
       - Downloads what the recovery target needs from the off-site copy, unless the repository has it.
     options: {}
+  start_full:
+    short_description: Start a full backup now, without waiting for it
+    description:
+      - Uses the first schedule of C(backup_fulls). The entry point C(main) must have run.
+    options: {}
   place:
     short_description: Create the directory for restored copies
     description:
