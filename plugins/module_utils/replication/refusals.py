@@ -306,6 +306,8 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
             how = (
                 f"Set acknowledgements (mysql_ha_wait_for_replica_count) to {answer.k_required}"
                 if answer.possible
+                else f"Put at most {durability.MAX_COPIES} servers into one {level}: MySQL guarantees no more copies"
+                if answer.k_required > durability.MAX_COPIES
                 else f"It needs k={answer.k_required} and at least as many semi-sync replicas: add replicas outside it"
             )
             yield _reason(

@@ -14,6 +14,8 @@ acknowledged transaction is on some stopped replica, and the union of their GTID
 writes one sequence, so the received sets are ordered and the most advanced replica has the union. The election verifies
 this instead of assuming it.
 
+MySQL counts correctly only up to two (``MAX_COPIES``), so a larger k counts as 2 in both arguments.
+
 Both conditions have the same threshold: ``freeze_required``. All quorum sizes are computed in this file.
 ``tests/unit/topology/test_durability.py`` proves them exhaustively for small n and k.
 """
@@ -27,18 +29,31 @@ from ..server.state import Member, TermRow
 
 LEVELS = ("host", "zone", "city")
 
+MAX_COPIES = 2
+"""The most replicas that MySQL guarantees to have a commit, however many it waits for.
+
+The source keeps the last k - 1 acknowledgements. When another arrives, it should release the commits up to the smallest
+of the k, but takes any that is smaller than the new one (``AckContainer::minAck``; mysql/mysql-server pull request
+509). Only those two replicas are then certain to have them.
+"""
+
+
+def guaranteed_copies(k: int) -> int:
+    """Return the number of relay logs that certainly have an acknowledged transaction."""
+    return min(k, MAX_COPIES)
+
 
 def freeze_required(n: int, k: int) -> int:
     """Return the number of semi-sync replicas whose receivers must be stopped before a promotion.
 
-    The result is at least 1. With k > n no commit could be acknowledged, so the proof needs no stopped receiver, but
-    the server to promote must still have its receiver stopped.
+    The result is at least 1. With too few replicas no commit could be acknowledged, so the proof needs no stopped
+    receiver, but the server to promote must still have its receiver stopped.
 
     :raises ValueError: if n < 1 or k < 1: nothing can be proven without a semi-sync replica, or without waiting.
     """
     if n < 1 or k < 1:
         raise ValueError(f"nothing can be proven with n={n}, k={k}")
-    return max(n - k + 1, 1)
+    return max(n - guaranteed_copies(k) + 1, 1)
 
 
 def locks_required(n: int, k: int) -> int:
@@ -62,9 +77,9 @@ class LevelStatement:
     """The effect of losing the primary's host, zone or city.
 
     ``lost_acknowledgers``: the semi-sync replicas that fail with it. ``may_be_lost``: how many of the n may fail with
-    the primary while the rest can still prove that no acknowledged transaction is missing (k - 1). ``survived``: no
-    more than that many fail. ``k_required``: the smallest k that would survive the loss. ``possible``: there are enough
-    semi-sync replicas for that k (k <= n), so writes work before the loss.
+    the primary while the rest can still prove that no acknowledged transaction is missing. ``survived``: no more than
+    that many fail. ``k_required``: the number of copies that would survive the loss. ``possible``: that k would give
+    them: there are enough semi-sync replicas, and it is at most ``MAX_COPIES``.
     """
 
     level: str
@@ -73,6 +88,13 @@ class LevelStatement:
     survived: bool
     k_required: int
     possible: bool
+
+    @property
+    def shortfall(self) -> str:
+        """Return why the loss is not survived."""
+        if self.k_required > MAX_COPIES:
+            return f"it has {self.k_required} of the servers, and may have {MAX_COPIES}"
+        return f"needs k={self.k_required}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -95,7 +117,7 @@ def format_durability(statement: DurabilityStatement) -> list[str]:
     """Format the durability statement for an operator."""
     lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {statement.acknowledgement}"]
     for level in statement.levels:
-        answer = "survived without loss" if level.survived else f"not survived (needs k={level.k_required})"
+        answer = "survived without loss" if level.survived else f"not survived ({level.shortfall})"
         lines.append(f"loss of the primary's {level.level}: {answer}")
     return lines
 
@@ -128,6 +150,7 @@ def assess_durability(
     others = tuple(acknowledgers)
     n = len(others)
     required = freeze_required(n, k) if n and k else 0
+    may_be_lost = max(min(guaranteed_copies(k), n) - 1, 0)
     levels = []
     for level in LEVELS:
         inside = _colocated(level, primary, others)
@@ -136,17 +159,17 @@ def assess_durability(
             LevelStatement(
                 level=level,
                 lost_acknowledgers=inside,
-                may_be_lost=max(min(k, n) - 1, 0),
-                survived=bool(n and 1 <= k <= n and k > len(inside)),
+                may_be_lost=may_be_lost,
+                survived=bool(n and 1 <= k <= n and len(inside) <= may_be_lost),
                 k_required=k_required,
-                possible=k_required <= n,
+                possible=k_required <= min(n, MAX_COPIES),
             )
         )
     return DurabilityStatement(
         n=n,
         k=k,
         freeze_required=required,
-        may_be_lost_with_primary=max(min(k, n) - 1, 0),
+        may_be_lost_with_primary=may_be_lost,
         writes_continue_with=k,
         acknowledgement=acknowledgement,
         levels=tuple(levels),

@@ -98,7 +98,7 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
         )
     if diagnosis.durability:
         for level in diagnosis.durability.levels:
-            answer = "survived without loss" if level.survived else f"NOT survived (needs k={level.k_required})"
+            answer = "survived without loss" if level.survived else f"NOT survived ({level.shortfall})"
             lines.append(f"  loss of the primary's {level.level}: {answer}")
     lines += [f"  ! {reason}" for reason in diagnosis.reasons]
     return lines

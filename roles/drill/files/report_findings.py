@@ -424,8 +424,9 @@ def proof_defects(proof: dict[str, Any]) -> list[str]:
     """Return the defects of a proof. Its arithmetic is recomputed here, and every fact must cite its evidence."""
     n, k, needed = proof.get("n"), proof.get("k"), proof.get("required")
     defects = _absent(proof, ("n", "k", "frozen", "required", "testimony", "evidence"))
-    if isinstance(n, int) and isinstance(k, int) and needed != max(n - k + 1, 1):
-        defects.append(f"required must be {max(n - k + 1, 1)}, not {needed}")
+    if isinstance(n, int) and isinstance(k, int):
+        quorum = max(n - min(k, 2) + 1, 1)  # MySQL guarantees at most two copies
+        defects += [f"required must be {quorum}, not {needed}"] if needed != quorum else []
     if isinstance(needed, int) and stopped_count(proof.get("frozen")) < needed:
         defects.append(f"{stopped_count(proof.get('frozen'))} receivers are stopped, {needed} are required")
     testimony = proof.get("testimony")

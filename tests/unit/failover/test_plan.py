@@ -269,7 +269,7 @@ ALLOWED: list[tuple[str, str, Observation, dict[str, Any], dict[str, Any]]] = [
         {"accept_data_loss": "M. Mustermann"},
         {"acknowledgers": ("db2",), "required": 2, "locks": 1},
     ),
-    ("five servers, k=3", EMERGENCY, after_crash(term(5, 3)), {}, {"required": 2, "locks": 3}),
+    ("five servers, k=3", EMERGENCY, after_crash(term(5, 3)), {}, {"required": 3, "locks": 3}),
 ]
 
 

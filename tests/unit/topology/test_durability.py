@@ -16,18 +16,18 @@ SIZES = [(n, k) for n in range(1, LARGEST + 1) for k in range(1, n + 1)]
 
 
 def contained(n: int, k: int, held: int) -> bool:
-    """Return whether every set of k replicas intersects every set of ``held`` stopped replicas."""
+    """Return whether every set of replicas that can release a commit intersects every set of ``held`` stopped ones."""
     return all(
         set(acknowledged) & set(frozen)
-        for acknowledged in combinations(range(n), k)
+        for acknowledged in combinations(range(n), min(k, 2))
         for frozen in combinations(range(n), held)
     )
 
 
 def revoked(n: int, k: int, held: int) -> bool:
-    """Return whether fewer than k replicas remain whose receiver is not stopped."""
+    """Return whether the replicas whose receiver is not stopped are too few to release a commit."""
     return all(
-        not any(True for _ks in combinations(set(range(n)) - set(frozen), k)) for frozen in combinations(range(n), held)
+        not any(True for _ks in combinations(set(range(n)) - set(frozen), min(k, 2))) for frozen in combinations(range(n), held)
     )
 
 
@@ -55,7 +55,7 @@ def test_one_less_proves_neither(n: int, k: int) -> None:
     assert not revoked(n, k, one_less)
 
 
-@pytest.mark.parametrize("rule", [lambda n, k: n - k, lambda n, k: n // 2 + 1, lambda n, k: k, lambda n, k: 1])
+@pytest.mark.parametrize("rule", [lambda n, k: n - k + 1, lambda n, k: n - k, lambda n, k: n // 2 + 1, lambda n, k: k, lambda n, k: 1])
 def test_exhaustive_check_rejects_wrong_rules(rule: Callable[[int, int], int]) -> None:
     assert sound(durability.freeze_required)
     assert not sound(rule)
@@ -63,7 +63,7 @@ def test_exhaustive_check_rejects_wrong_rules(rule: Callable[[int, int], int]) -
 
 def test_k_above_n_still_requires_one_stopped_receiver() -> None:
     assert durability.freeze_required(1, 2) == 1
-    assert durability.freeze_required(3, 9) == 1
+    assert durability.freeze_required(1, 9) == 1
 
 
 @pytest.mark.parametrize(("n", "k"), [(0, 1), (1, 0), (0, 0), (-1, 1), (1, -1)])
@@ -107,7 +107,7 @@ BONN_A = {"zone": "a", "city": "bonn"}
         ([BERLIN_A, BERLIN_B, BONN_A], 1, True, True, False),
         ([BERLIN_A, BERLIN_B, BONN_A], 2, True, True, True),
         ([BERLIN_A, BERLIN_A, BERLIN_B, BONN_A], 2, True, True, False),
-        ([BERLIN_A, BERLIN_A, BERLIN_B, BONN_A], 3, True, True, True),
+        ([BERLIN_A, BERLIN_A, BERLIN_B, BONN_A], 3, True, True, False),
         # names are case-insensitive
         ([BERLIN_A, {"zone": "A ", "city": "Berlin"}, BONN_A], 1, True, False, False),
         # zones are scoped to their city: these two zones "a" are different
@@ -151,10 +151,10 @@ def test_a_level_is_survived_exactly_when_no_acknowledged_set_lies_inside_it(siz
             for level in statement.levels:
                 left = names - set(level.lost_acknowledgers)
                 provable = len(left) >= durability.freeze_required(size, k)
-                held = all(set(acknowledged) & left for acknowledged in combinations(names, k))
+                held = all(set(acknowledged) & left for acknowledged in combinations(names, min(k, 2)))
                 assert level.survived == provable == held
-                assert level.survived == (k >= level.k_required)
-                assert level.possible == (level.k_required <= size)
+                assert level.survived == (min(k, 2) >= level.k_required)
+                assert level.possible == (level.k_required <= min(size, 2))
                 assert level.survived == (len(level.lost_acknowledgers) <= level.may_be_lost)
 
 
@@ -172,7 +172,7 @@ def test_levels_nest(places: tuple[tuple[str, str], ...]) -> None:
 @pytest.mark.parametrize(
     ("n", "k", "required", "may_be_lost"),
     # the documented table of proof obligations
-    [(2, 1, 2, 0), (2, 2, 1, 1), (3, 1, 3, 0), (3, 2, 2, 1), (4, 2, 3, 1), (5, 3, 3, 2)],
+    [(2, 1, 2, 0), (2, 2, 1, 1), (3, 1, 3, 0), (3, 2, 2, 1), (4, 2, 3, 1), (4, 3, 3, 1), (5, 3, 4, 1)],
 )
 def test_durability_matches_the_documented_table(n: int, k: int, required: int, may_be_lost: int) -> None:
     statement = durability.assess_durability(member(1), [member(i) for i in range(2, n + 2)], k, "memory")

@@ -62,7 +62,7 @@ class Case:
 
 def case(size: int = 3, k: int = 1) -> Case:
     row = term(size, k)
-    required = row.n - k + 1
+    required = row.n - min(k, 2) + 1
     return Case(row, tuple(frozen(row, number) for number in range(2, 2 + required)))
 
 
@@ -74,7 +74,7 @@ FACTS = [(size, k, index) for size, k in SIZES for index in range(len(case(size,
 def test_a_complete_situation_is_proven(size: int, k: int) -> None:
     proven = case(size, k).prove()
     assert (proven.zero_loss, proven.missing) == (PROVEN, ())
-    assert (proven.n, proven.k, proven.required) == (size - 1, k, size - k)
+    assert (proven.n, proven.k, proven.required) == (size - 1, k, size - min(k, 2))
     assert len(proven.frozen) == proven.required
     assert {fact.claim for fact in proven.facts} == set(CLAIMS)
 
