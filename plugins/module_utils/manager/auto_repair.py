@@ -13,7 +13,8 @@ that an operator stopped is left alone, unless so few remain that writes are una
 
 A replica with source-side semi-sync enabled applies nothing, so the manager disables that.
 
-A read replica that missed a change of primary is repointed, or stopped if it is ahead of the new primary.
+A replica that missed a change of primary is repointed, or stopped if it is ahead of the new primary. If the failover
+deregistered it, it is then registered again like an old primary.
 """
 
 from __future__ import annotations
@@ -45,18 +46,28 @@ def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: S
 
 
 REPOINT_RETRY_MAX = 30.0
-"""Maximum seconds between two checks of a read replica that cannot be repointed."""
+"""Maximum seconds between two checks of a replica that cannot be repointed."""
 
 
-def read_replicas_to_repoint(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
-    """Return the read replicas whose source is not the primary, or whose receiver has an error, sorted."""
-    in_service = {member.server_uuid for member in term.read_replicas if not member.out}
+def replicas_to_repoint(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+    """Return the replicas whose source is not the primary, and unregistered ones whose receiver has an error, sorted.
+
+    ``failed_receivers`` covers the errors of registered semi-sync replicas.
+    """
+    in_service = {member.server_uuid for member in term.members if not member.out} - {term.primary_uuid}
+    registered = {member.server_uuid for member in term.acknowledgers}
+
+    def is_lost(answer: Sample) -> bool:
+        if answer.server_uuid in registered:
+            # The source is unknown until a receiver has connected, as after a restart.
+            return answer.source_uuid != term.primary_uuid and bool(answer.source_uuid or answer.error_number)
+        return answer.source_uuid != term.primary_uuid or bool(answer.error_number)
+
     return tuple(
         name
         for name, answer in sorted(answers.items())
         if isinstance(answer, Sample) and answer.server_uuid in in_service and answer.receiver
-        if not answer.writable and not answer.attached_to(term.primary_uuid)
-        if answer.source_uuid != term.primary_uuid or answer.error_number
+        if not answer.writable and not answer.attached_to(term.primary_uuid) and is_lost(answer)
     )
 
 

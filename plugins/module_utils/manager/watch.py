@@ -36,8 +36,8 @@ from .groups import Groups, explained
 from .history import History
 from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, run_operation
 from .policy import Act, NoAction, Situation
-from .read_replicas import ReadReplicas
 from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
+from .repointer import Repointer
 from .status import cluster_status, explain
 from .verdict import ClusterState, Tick, Verdict
 from .view import View
@@ -144,7 +144,7 @@ class Manager:
         )
         self._backups = backups or Backups(lambda name, why: self._log(WARNING, f"{name}: backups: {why}"))
         self._groups = Groups(lambda line: self._log(WARNING, line))
-        self._read_replicas = ReadReplicas(lambda line: self._log(WARNING, line), clock=clock)
+        self._repointer = Repointer(lambda line: self._log(WARNING, line), clock=clock)
         self._ended: list[tuple[str, concurrent.futures.Future[Mapping[str, Any]]]] = []
         self._next_config: Optional[Config] = None
         self._stopped = False
@@ -208,7 +208,7 @@ class Manager:
         self._hooks.shutdown(wait=True)
         self._journals.shutdown(wait=True)
         self._surveys.close()
-        self._read_replicas.close()
+        self._repointer.close()
         self._backups.close()
         self._groups.configure(())
         self._links.close()
@@ -293,7 +293,7 @@ class Manager:
             self._check_journals(cluster, found, now)
             self._check_repairs(cluster, found, tick, now)
             self._check_closed_primary(cluster, found, tick, now)
-            self._check_read_replicas(cluster, found, tick, now)
+            self._check_sources(cluster, found, tick, now)
             self._surveys.tick(cluster.view)
 
     def _publish(
@@ -450,17 +450,17 @@ class Manager:
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
-    def _check_read_replicas(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Repoint the read replicas that missed a change of primary, while the primary is healthy."""
+    def _check_sources(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
+        """Repoint the replicas that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
         allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
-        names = auto_repair.read_replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
+        names = auto_repair.replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
         if names and self._current_holds(cluster, now):
             names = ()
-        self._read_replicas.tick(config.name, names, functools.partial(self._follow, cluster))
+        self._repointer.tick(config.name, names, functools.partial(self._follow, cluster))
 
     def _follow(self, cluster: _Cluster, member: str) -> str:
-        asked = MemberOperation(member, FOLLOW, MANAGER, "it is a read replica and is not replicating from the primary")
+        asked = MemberOperation(member, FOLLOW, MANAGER, "it is not replicating from the primary")
         try:
             why = self._is_due(cluster.config, asked.request)
         except HaError as error:

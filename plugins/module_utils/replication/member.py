@@ -9,7 +9,7 @@ unchanged. The primary must be reachable and match the membership record; any ot
   acknowledging and may replicate again.
 * *Bring back*: it replicates, has no errant transactions and has caught up; then the record counts it; then it
   acknowledges.
-* *Follow*: what the manager does automatically for a read replica that missed a change of primary. The replica is
+* *Follow*: what the manager does automatically for a replica that missed a change of primary. The replica is
   re-pointed, or stopped if it has errant transactions. Nothing is waited for, because no failover can start meanwhile.
 
 No operation skips a transaction.
@@ -224,6 +224,11 @@ class _MemberPlanner(Planner):
                 "To resume replication, re-point it (mysql_member, state repointed).",
                 member=state.name,
             )
+        if operation == FOLLOW and self._could_undo_a_failover(state):
+            yield from self._too_few_replicas(
+                f"{state.name} is not re-pointed automatically: a failover may have taken it from {self.primary.name}",
+                "Check that no other server was promoted, then re-point it (mysql_member, state repointed).",
+            ).reasons
         found = list(refusals.check_replica(self.situation, self.desired, state, self.primary))
         if operation == START:
             # An operator who fixed the applier's error may start it. If it stops again, that is reported.
@@ -249,6 +254,13 @@ class _MemberPlanner(Planner):
                 "Run mysql_replication (playbook lossless.mysql_ha.site): it clones new members.",
                 member=state.name,
             )
+
+    def _could_undo_a_failover(self, state: ServerState) -> bool:
+        """Return whether its acknowledgements could let a demoted primary commit again.
+
+        They cannot if k others acknowledge already: a failover leaves fewer.
+        """
+        return state.server_uuid in self.registered and len(self._active()) < self._k
 
     def _is_stopped_on_purpose(self, state: ServerState) -> bool:
         out = self.entry is not None and bool(self.entry.out)

@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.failover_dry_run import simulate_failover
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.full_check import FullCheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import NoAction
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.read_replicas import ReadReplicas
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.repointer import Repointer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import member_status
@@ -56,11 +56,23 @@ def test_outdated_config_does_not_register_read_replica_as_semi_sync() -> None:
         ({"receiver": "OFF", "error_number": 13114}, True),
         ({"source_uuid": "", "receiver": ""}, False),
         ({"source_uuid": uuid(2), "writable": True}, False),
-        ({"source_uuid": uuid(9), "server_uuid": uuid(2)}, False),
+        ({"source_uuid": uuid(9), "server_uuid": uuid(9)}, False),
+        ({"source_uuid": uuid(9), "server_uuid": uuid(1)}, False),
+        # A registered semi-sync replica that a failover could not re-point, and one that is just connecting.
+        ({"source_uuid": uuid(9), "server_uuid": uuid(2)}, True),
+        ({"source_uuid": "", "server_uuid": uuid(2), "receiver": "CONNECTING", "error_number": 2003}, True),
+        ({"source_uuid": "", "server_uuid": uuid(2), "receiver": "CONNECTING"}, False),
+        ({"server_uuid": uuid(2), "receiver": "OFF", "error_number": 13114}, False),
     ],
 )
 def test_read_replicas_that_need_repointing_are_selected(changes: dict[str, Any], found: bool) -> None:
-    assert bool(auto_repair.read_replicas_to_repoint(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
+    assert bool(auto_repair.replicas_to_repoint(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
+
+
+@pytest.mark.parametrize(("out", "found"), [("", ("db3",)), ("maintenance", ())])
+def test_semi_sync_replica_that_missed_a_failover_is_repointed(out: str, found: tuple[str, ...]) -> None:
+    term = dataclasses.replace(TERM, members=(registered(1), registered(2), registered(3, acknowledges=False, out=out)))
+    assert auto_repair.replicas_to_repoint(term, {"db3": dataclasses.replace(FOLLOWS, source_uuid=uuid(2))}) == found
 
 
 def test_repointing_is_delayed_and_does_not_block_loop() -> None:
@@ -71,7 +83,7 @@ def test_repointing_is_delayed_and_does_not_block_loop() -> None:
         assert release.wait(10)
         return "it is ahead"
 
-    replicas = ReadReplicas(lines.append, clock=lambda: now[0])
+    replicas = Repointer(lines.append, clock=lambda: now[0])
     replicas.tick("ledger", ["db3"], follow)
     assert not tried.acquire(timeout=0.1)
     now[0] = auto_repair.RETRY_FIRST
@@ -81,7 +93,7 @@ def test_repointing_is_delayed_and_does_not_block_loop() -> None:
     release.set()
     replicas.close()
     assert not tried.acquire(blocking=False)
-    assert lines == ["ledger: read replica db3 is not replicating from the primary: it is ahead"]
+    assert lines == ["ledger: db3 is not replicating from the primary: it is ahead"]
 
 
 def status(replica: Sample, behind: float, survey: FullCheck | None = None) -> dict[str, Any]:

@@ -232,6 +232,15 @@ def test_read_replica_with_the_wrong_source_is_repointed_without_waiting() -> No
     assert_desired_state(world, desired)
 
 
+@pytest.mark.parametrize(("k", "repointed"), [(1, True), (2, False)])
+def test_registered_replica_is_repointed_only_while_k_others_acknowledge(k: int, repointed: bool) -> None:
+    world, desired = converged(3, k)
+    world.hosts[3] = dataclasses.replace(world.hosts[3], source=2, receiver="CONNECTING")
+    end, done = run(world, desired, operation(operations.FOLLOW, "s3"))
+    assert [type(step) for step in done] == [steps.Repoint] * repointed
+    assert isinstance(end, Settled) if repointed else codes(end) == ["too_few_acknowledgers"]
+
+
 def test_a_stopped_applier_is_not_started() -> None:
     world, desired = with_wrong_source(DELAYED, applier="OFF")
     end, done = run(world, desired, operation(operations.FOLLOW, "s4"))

@@ -27,7 +27,8 @@ def contained(n: int, k: int, held: int) -> bool:
 def revoked(n: int, k: int, held: int) -> bool:
     """Return whether the replicas whose receiver is not stopped are too few to release a commit."""
     return all(
-        not any(True for _ks in combinations(set(range(n)) - set(frozen), min(k, 2))) for frozen in combinations(range(n), held)
+        not any(True for _ks in combinations(set(range(n)) - set(frozen), min(k, 2)))
+        for frozen in combinations(range(n), held)
     )
 
 
@@ -55,7 +56,9 @@ def test_one_less_proves_neither(n: int, k: int) -> None:
     assert not revoked(n, k, one_less)
 
 
-@pytest.mark.parametrize("rule", [lambda n, k: n - k + 1, lambda n, k: n - k, lambda n, k: n // 2 + 1, lambda n, k: k, lambda n, k: 1])
+@pytest.mark.parametrize(
+    "rule", [lambda n, k: n - k + 1, lambda n, k: n - k, lambda n, k: n // 2 + 1, lambda n, k: k, lambda n, k: 1]
+)
 def test_exhaustive_check_rejects_wrong_rules(rule: Callable[[int, int], int]) -> None:
     assert sound(durability.freeze_required)
     assert not sound(rule)

@@ -99,8 +99,9 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
         since = f" for {format_duration(lasted, coarse=True)}" if lasted is not None else ""
         if member.get("doing"):
             yield f"{name} {member['doing']}: it will replicate from the primary automatically afterwards."
-        elif member.get("read_replica") and member.get("errant"):
-            yield f"Read replica {name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
+        elif member.get("errant"):
+            role = "Read replica " if member.get("read_replica") else ""
+            yield f"{role}{name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
         elif member.get("stuck"):
             yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
         elif lasted is not None and lasted < RECONNECT_GRACE_S:

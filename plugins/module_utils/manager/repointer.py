@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Repoints the read replicas that missed a change of primary (``auto_repair.read_replicas_to_repoint``).
+"""Repoints the replicas that missed a change of primary (``auto_repair.replicas_to_repoint``).
 
-One thread serves all clusters. It checks whether there is work without claiming the cluster, so a read replica that
-stays broken never delays a failover.
+One thread serves all clusters. It checks whether there is work without claiming the cluster, so a replica that stays
+broken never delays a failover.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ class _RetryState:
     job: Optional[concurrent.futures.Future[None]] = None
 
 
-class ReadReplicas:
+class Repointer:
     """Schedules the repointing. The main loop calls ``tick``, which never blocks. ``log`` takes a warning."""
 
     def __init__(self, log: Callable[[str], None], *, clock: Callable[[], float] = time.monotonic) -> None:
         self._log = log
         self._clock = clock
         self._known: dict[str, dict[str, _RetryState]] = {}
-        self._worker = concurrent.futures.ThreadPoolExecutor(1, "read-replicas")
+        self._worker = concurrent.futures.ThreadPoolExecutor(1, "repointer")
 
     def tick(self, cluster: str, names: Sequence[str], follow: Follow) -> None:
-        """Schedule these read replicas for repointing, after a delay that lets the run that moved the primary do it."""
+        """Schedule these replicas for repointing, after a delay that lets the run that moved the primary do it."""
         before, now = self._known.pop(cluster, {}), self._clock()
         if not names:
             return
@@ -56,12 +56,12 @@ class ReadReplicas:
             retry.due = self._clock() + auto_repair.retry_delay(retry.attempts, auto_repair.REPOINT_RETRY_MAX)
         if why and why != retry.logged:
             retry.logged = why
-            self._log(f"{cluster}: read replica {name} is not replicating from the primary: {why}")
+            self._log(f"{cluster}: {name} is not replicating from the primary: {why}")
 
     def _ended(self, done: concurrent.futures.Future[None]) -> None:
         error = None if done.cancelled() else done.exception()
         if error is not None:
-            self._log(f"repointing a read replica failed with {type(error).__name__}: {error}")
+            self._log(f"repointing a replica failed with {type(error).__name__}: {error}")
 
     def close(self) -> None:
         self._worker.shutdown(wait=True, cancel_futures=True)
