@@ -26,7 +26,7 @@ _DROPPED = re.compile(r"DROP DATABASE [^:]*?([0-9a-f-]{36}(?::\w+)?:\d+)")
 _TABLES = ("Dept", "emp", "`Audit, 100%`")
 _BEFORE_BACKUP = f"""
     CREATE DATABASE {_SCHEMA} CHARSET latin1 COLLATE latin1_german1_ci; USE {_SCHEMA};
-    CREATE USER {_READER} ACCOUNT LOCK;
+    CREATE USER {_READER} IDENTIFIED BY 'Locked+anyway+1' ACCOUNT LOCK;
     CREATE TABLE Dept (id INT PRIMARY KEY, boss INT, city VARCHAR(20) DEFAULT 'Köln', CONSTRAINT known CHECK (id >= 0));
     CREATE TABLE emp (id INT AUTO_INCREMENT PRIMARY KEY, dept INT, pay DOUBLE, terms JSON,
         FOREIGN KEY (dept) REFERENCES Dept (id));
