@@ -10,15 +10,22 @@ from pathlib import Path
 
 import docker.errors
 
-from lab import collection_tree, config, engine, faults, hosts, image, inventory, verdict
+from lab import collection_tree, config, distance, engine, faults, geography, hosts, image, inventory, verdict
+from lab.distance import links
 from lab.errors import LabError
 from lab.progress import log_progress
 
 
 def up(args: argparse.Namespace, conf: config.Config) -> int:
+    if conf.distance:
+        links.parse(conf.distance)
     client = engine.ensure()
     collection_tree.ensure()
     hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
+    wanted = conf.distance or distance.current(conf)
+    if conf.distance or wanted != links.NONE:
+        distance.apply(conf, faults.open_lab(conf).where, wanted)
+        log_progress(f"distance: {wanted}")
     return 0
 
 
@@ -38,6 +45,7 @@ def down(args: argparse.Namespace, conf: config.Config) -> int:
         client = engine.ensure()
     for lab in labs:
         hosts.down(client, lab)
+        distance.forget(lab)
         lab.inventory.unlink(missing_ok=True)
     for name in hosts.labs(client, conf):
         log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
@@ -101,6 +109,18 @@ def heal(args: argparse.Namespace, conf: config.Config) -> int:
     return 0
 
 
+def set_distance(args: argparse.Namespace, conf: config.Config) -> int:
+    lab = faults.open_lab(conf)
+    places = geography.load(conf, lab.where)
+    if args.links is not None:
+        distance.apply(conf, lab.where, args.links)
+    print(distance.current(conf))
+    for (one, other), link in links.resolve(distance.current(conf), places).items():
+        if one < other:
+            print(f"  {one}/{places.cities[one]} to {other}/{places.cities[other]}: {link}")
+    return 0
+
+
 def show_verdict(args: argparse.Namespace, conf: config.Config) -> int:
     print(verdict.render(verdict.load(args.report)))
     return 0
@@ -153,6 +173,8 @@ def parser() -> argparse.ArgumentParser:
     command = add("heal", "undo faults (default: all faults on all hosts)", heal)
     command.add_argument("host", nargs="?", metavar="HOST")
     command.add_argument("--fault", metavar="NAME", help="undo only this fault")
+    command = add("distance", "show or replace the delay, jitter and loss between zones and cities", set_distance)
+    command.add_argument("links", nargs="?", metavar="LINKS", help="none, or such as zones=5ms,cities=25ms/10ms/1%%")
     command = add("verdict", "print the result of the last drill", show_verdict)
     command.add_argument("report", nargs="?", type=Path, default=config.CHECKOUT / "build" / "drill" / "report.json")
     return top

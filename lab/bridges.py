@@ -106,7 +106,7 @@ def _create(client: DockerClient, config: Config, where: Addresses, subnet: Subn
     options = {"com.docker.network.driver.mtu": str(_mtu())}
     if where.routed:
         network_labels[labels.LAYOUT] = json.dumps({"network": str(where.v4), "zones": where.zones})
-        options["com.docker.network.bridge.name"] = f"{router.bridge_prefix(config)}{subnet.number}"
+        options["com.docker.network.bridge.name"] = router.bridge(config, subnet)
         options["com.docker.network.bridge.enable_ip_masquerade"] = "false"
     what = f"zone {subnet.zone}" if where.routed else f"network {config.name}"
     log_progress(f"{what}: {' and '.join(map(str, families))}")

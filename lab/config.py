@@ -8,19 +8,23 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from lab import layouts
 from lab.errors import LabError
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 MAX_DB_HOSTS = 9
 ALL_HOSTS = ("control1", "app1", *(f"db{number}" for number in range(1, MAX_DB_HOSTS + 1)))
 """Every host that a lab can grow to."""
-COMPANIONS = ("routed", "replicas")
+OPTIONAL_HOSTS = ("control2", "control3", "app2", "app3")
+"""Further manager and application hosts. A routed lab has those that LAB_ZONES names."""
+DISTANCE_COMPANION = "distance"
+COMPANIONS = ("routed", "replicas", DISTANCE_COMPANION)
 """Additional labs that drills start next to the main one (LAB_COMPANION). They are removed with it."""
 
 
 @dataclass(frozen=True)
 class Place:
-    """The location of a database host."""
+    """The location of a host."""
 
     zone: str
     city: str
@@ -48,6 +52,8 @@ class Config:
     seed: int
     routed: bool = False
     haproxy: bool = False
+    distance: str = ""
+    named_layout: layouts.Layout | None = None
 
     @property
     def path_hash(self) -> str:
@@ -60,7 +66,7 @@ class Config:
 
     @property
     def host_names(self) -> list[str]:
-        return [*self.db_names, "control1", "app1"]
+        return [*self.db_names, "control1", "app1", *(host for host in OPTIONAL_HOSTS if host in self.zones)]
 
     @property
     def ssh_key(self) -> Path:
@@ -74,19 +80,24 @@ class Config:
         return f"{self.name}-{host}"
 
     def place(self, host: str) -> Place:
-        """Return the zone and city of a database host. The default is zone a, b, c ... in city one."""
-        number = int(host.removeprefix("db"))
-        return self.zones.get(host, Place(zone=chr(ord("a") + number - 1), city="one"))
+        """Return the zone and city of a host. The default is zone a, b, c ... or control or app, in city one."""
+        zone = chr(ord("a") + int(host.removeprefix("db")) - 1) if host.startswith("db") else host.rstrip("1")
+        return self.zones.get(host, Place(zone=zone, city="one"))
 
     @property
     def layout(self) -> dict[str, str]:
-        """The zone of every possible host of a routed lab. The control and application hosts have one each."""
-        return {host: self.place(host).zone if host.startswith("db") else host.rstrip("1") for host in ALL_HOSTS}
+        """The zone of every possible host of a routed lab."""
+        return {host: self.place(host).zone for host in (*ALL_HOSTS, *self.host_names)}
 
     def companion(self, kind: str) -> Config:
         """Return the configuration of this lab's routed companion of the given kind."""
         state = self.state.with_name(f"{self.state.name}.{kind}")
         return replace(self, name=f"{self.name}-{kind}", state=state, routed=True)
+
+    def laid_out(self, layout: layouts.Layout) -> Config:
+        """Return this configuration with the hosts and places of a named layout."""
+        zones = {host: Place(zone, layout.cities[zone]) for zone, hosts in layouts.ZONES.items() for host in hosts}
+        return replace(self, db_hosts=layouts.DB_HOSTS, zones=zones, named_layout=layout)
 
 
 def path_hash(checkout: Path) -> str:
@@ -99,10 +110,38 @@ def parse_zones(text: str) -> dict[str, Place]:
     for item in filter(None, (part.strip() for part in text.split(","))):
         host, equals, place = item.partition("=")
         zone, _slash, city = place.partition("/")
-        if not equals or not zone or not host.startswith("db"):
+        if not equals or not zone or not (host.startswith("db") or host in (*ALL_HOSTS, *OPTIONAL_HOSTS)):
             raise LabError(f"LAB_ZONES: cannot parse '{item}'; use the form db1=a/one,db2=b/one")
         zones[host] = Place(zone=zone, city=city or "one")
     return zones
+
+
+def _check_places(config: Config) -> None:
+    """Reject what needs routed zones in a lab without them, and hosts that would get the same address."""
+    placed = [host for host in config.zones if not host.startswith("db")]
+    if placed and not config.routed:
+        raise LabError(f"LAB_ZONES: only a routed lab can place {placed[0]}; set LAB_ROUTED=yes")
+    if config.distance and not config.routed:
+        raise LabError("LAB_DISTANCE: only a routed lab has distance; set LAB_ROUTED=yes or LAB_LAYOUT")
+    for kind in ("control", "app"):
+        zones = [config.place(host).zone for host in config.host_names if host.startswith(kind)]
+        if len(set(zones)) < len(zones):
+            raise LabError(f"LAB_ZONES: two {kind} hosts are in the same zone; a zone can have only one")
+
+
+def _companion(config: Config, kind: str, layout: str) -> Config:
+    """Apply LAB_COMPANION and LAB_LAYOUT. A layout implies the companion ``distance``, which always has one."""
+    if kind and kind not in COMPANIONS:
+        raise LabError(f"LAB_COMPANION={kind}: must be one of {', '.join(COMPANIONS)}")
+    if layout and layout not in layouts.LAYOUTS:
+        raise LabError(f"LAB_LAYOUT={layout}: must be one of {', '.join(layouts.LAYOUTS)}")
+    if layout and kind not in ("", DISTANCE_COMPANION):
+        raise LabError(
+            f"LAB_LAYOUT: layouts belong to the companion {DISTANCE_COMPANION}, not {kind}; unset one of them"
+        )
+    if layout or kind == DISTANCE_COMPANION:
+        return config.companion(DISTANCE_COMPANION).laid_out(layouts.LAYOUTS.get(layout, layouts.THREE_CITIES))
+    return config.companion(kind) if kind else config
 
 
 def _installation(variable: str, text: str) -> Path | None:
@@ -142,9 +181,8 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         raise LabError(f"LAB_SEED={seed} is not a number")
     explicit_name = given.get("LAB_NAME")
     routed = get_bool("LAB_ROUTED", "no")
-    companion = get("LAB_COMPANION", "routed" if routed and not explicit_name else "")
-    if companion and companion not in COMPANIONS:
-        raise LabError(f"LAB_COMPANION={companion}: must be {' or '.join(COMPANIONS)}")
+    layout = get("LAB_LAYOUT", "")
+    companion = get("LAB_COMPANION", "routed" if routed and not (explicit_name or layout) else "")
     config = Config(
         name=name,
         checkout=checkout,
@@ -164,5 +202,8 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         seed=int(seed),
         routed=routed,
         haproxy=get_bool("LAB_HAPROXY", "no"),
+        distance=get("LAB_DISTANCE", ""),
     )
-    return config.companion(companion) if companion else config
+    config = _companion(config, companion, layout)
+    _check_places(config)
+    return config

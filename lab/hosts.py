@@ -16,8 +16,8 @@ import docker.errors
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import bridges, disks, existing_server, image, installation, keys, labels
-from lab.config import ALL_HOSTS, Config
+from lab import bridges, disks, existing_server, geography, image, installation, keys, labels
+from lab.config import ALL_HOSTS, OPTIONAL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
 from lab.network import Addresses
@@ -132,6 +132,8 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     image_name = image.ensure(client, config)
     hosts = names(client, config)
     where = bridges.ensure(client, config, hosts)
+    if where.routed:
+        geography.store(config, where, hosts)
     recipe = Recipe(client, image_name, where, public_key)
     for host in hosts:  # sequentially: mounting loop devices in parallel is not worth the race
         if host.startswith("db"):
@@ -142,7 +144,8 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
         list(pool.map(lambda host: wait_ready(client, config, host, where), hosts))
     if where.routed:
-        _expect_routes(container(client, config, "app1"), where, hosts[0])
+        distant = next((host for host in hosts if where.subnet(host) != where.subnet("app1")), hosts[0])
+        _expect_routes(container(client, config, "app1"), where, distant)
     if config.mysqld:
         users = [container(client, config, host) for host in hosts if host.startswith(_WITH_MYSQL)]
         with ThreadPoolExecutor(max_workers=len(users)) as pool:
@@ -156,7 +159,7 @@ def _expect_routes(source: Container, where: Addresses, host: str) -> None:
     """Verify connectivity between zones; a firewall on this machine may still drop the packets."""
 
     def reaches(address: str) -> bool:
-        return " 0% packet loss" in execute(source, ["ping", "-c", "1", "-W", "1", address], check=False)
+        return " 0% packet loss" in execute(source, ["ping", "-c", "1", "-W", "2", address], check=False)
 
     wait_until(
         lambda: all(reaches(str(address)) for address in (where.host(host), where.host6(host)) if address),
@@ -219,7 +222,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
             tmpfs={"/run": "mode=755,exec", "/run/lock": "mode=1777", "/tmp": "mode=1777,exec"},
             network_mode=bridge,
             # Static host entries, because Docker's DNS drops a host as soon as it stops.
-            extra_hosts={other: str(where.host(other)) for other in ALL_HOSTS if other != host},
+            extra_hosts={other: str(where.host(other)) for other in where.zones or ALL_HOSTS if other != host},
         ),
         networking_config=client.api.create_networking_config({bridge: endpoint}),  # type: ignore[arg-type]
     )
@@ -313,7 +316,7 @@ def _remove(target: Container) -> None:
 
 
 def _remove_cgroups(config: Config) -> None:
-    for top in filter(Path.exists, (UNIFIED / config.container(host) for host in ALL_HOSTS)):
+    for top in filter(Path.exists, (UNIFIED / config.container(host) for host in (*ALL_HOSTS, *OPTIONAL_HOSTS))):
         try:
             for directory in sorted(top.rglob("*"), reverse=True):
                 if directory.is_dir():

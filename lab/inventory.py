@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from lab import keys
+from lab import keys, layouts
 from lab.config import Config
 from lab.names import in_inventory
 from lab.network import Addresses
@@ -24,12 +24,15 @@ _HEAVY = {
 def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
     """Return the inventory as a dictionary."""
     haproxy = where.routed or config.haproxy
+    layout = config.named_layout
+    unused = layout.unused if layout else ()
+    safety = {"mysql_ha_wait_for_replica_count": layouts.K, "mysql_ha_survive": [layout.survives]} if layout else {}
 
     def entry(host: str) -> dict[str, Any]:
         found: dict[str, Any] = {"ansible_host": str(where.host(host)), "lab_container": config.container(host)}
         if where.v6:
             found["lab_address6"] = str(where.host6(host))
-        if host.startswith("db"):
+        if host.startswith("db") or host in config.zones:
             place = config.place(host)
             found |= {"zone": where.zones.get(host, place.zone), "city": place.city}
         if host.startswith("app") and haproxy:
@@ -41,7 +44,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
         return found
 
     def group(prefix: str) -> dict[str, Any]:
-        chosen = [host for host in hosts if host.startswith(prefix)]
+        chosen = [host for host in hosts if host.startswith(prefix) and host not in unused]
         return {"hosts": {in_inventory(host, config.untidy): entry(host) for host in chosen}}
 
     return {
@@ -59,12 +62,13 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "lab_ipv6": where.v6 is not None,
                 "lab_routed": where.routed,
                 **({} if where.routed else {"mysql_ha_vip_addresses": where.vips}),
+                **safety,
             },
             "children": {
                 "mysql": group("db"),
                 "mysql_control": group("control"),
                 "mysql_app": group("app"),
-                "mysql_backup": group("app"),
+                "mysql_backup": group("app1"),
                 **({"mysql_haproxy": group("app")} if haproxy else {}),
                 **({"mysql_manager": group("control")} if where.routed else {}),
             },

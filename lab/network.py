@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 
-from lab.config import ALL_HOSTS, Config
+from lab.config import ALL_HOSTS, OPTIONAL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
 
@@ -78,14 +78,25 @@ class Addresses:
     def subnet(self, host: str) -> Subnet:
         if not self.routed:
             return Subnet(0, "", self.v4, self.v6)
-        zone = self.zones[_known(host)]
+        zone = self.zones[self._known(host)]
         number = list(dict.fromkeys(self.zones.values())).index(zone)
         v4 = IPv4Network((self.v4[number * ZONE_SIZE], ZONE_PREFIX))
         return Subnet(number, zone, v4, IPv6Network((self.v6[0] + (number << 64), 64)) if self.v6 else None)
 
     def _offset(self, host: str) -> int:
-        """Return the host's offset. In a routed lab hosts follow the gateway, and all of them fit into one zone."""
-        return 2 + ALL_HOSTS.index(_known(host)) if self.routed else offset(host)
+        """Return the host's offset. In a routed lab hosts follow the gateway, and all of them fit into one zone.
+
+        A zone has at most one control and one application host, so those of a kind share an offset.
+        """
+        if not self.routed:
+            return offset(host)
+        name = self._known(host)
+        return 2 + ALL_HOSTS.index(name if name in ALL_HOSTS else f"{name[:-1]}1")
+
+    def _known(self, host: str) -> str:
+        if short_name(host) not in self.zones:
+            raise LabError(f"'{host}' is not a lab host; see: make lab-status")
+        return short_name(host)
 
     def host(self, host: str) -> IPv4Address:
         return self.subnet(host).v4[self._offset(host)]
@@ -106,12 +117,6 @@ class Addresses:
         return [str(net[VIP_OFFSET]) for net in (self.v4, self.v6) if net]
 
 
-def _known(host: str) -> str:
-    if short_name(host) not in ALL_HOSTS:
-        raise LabError(f"'{host}' is not a lab host; see: make lab-status")
-    return short_name(host)
-
-
 def expect_layout(config: Config, where: Addresses) -> None:
     """Reject a configuration that would change the subnets of a running lab."""
     if config.routed and not where.routed:
@@ -120,6 +125,8 @@ def expect_layout(config: Config, where: Addresses) -> None:
             " make lab-down"
         )
     for host, place in config.zones.items():
+        if host in OPTIONAL_HOSTS and host not in where.zones:
+            raise LabError(f"LAB_ZONES: {host} cannot be added to the running lab {config.name}; run: make lab-down")
         if where.zones.get(host, place.zone) != place.zone:
             raise LabError(
                 f"LAB_ZONES: {host} is in zone {where.zones[host]} of the routed lab {config.name} and cannot move to"

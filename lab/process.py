@@ -10,7 +10,9 @@ from collections.abc import Callable, Sequence
 from lab.errors import LabError
 
 
-def run(command: Sequence[str], *, timeout: float, hint: str, env: dict[str, str] | None = None) -> str:
+def run(
+    command: Sequence[str], *, timeout: float, hint: str, env: dict[str, str] | None = None, stdin: str = ""
+) -> str:
     """Run a command, return its standard output; raise one line with a hint if it fails."""
     try:
         done = subprocess.run(
@@ -19,7 +21,7 @@ def run(command: Sequence[str], *, timeout: float, hint: str, env: dict[str, str
             capture_output=True,
             text=True,
             timeout=timeout,
-            stdin=subprocess.DEVNULL,
+            input=stdin,
             env={**os.environ, **(env or {})},
         )
     except FileNotFoundError as error:

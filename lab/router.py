@@ -2,12 +2,15 @@
 
 Docker isolates its bridges from each other. These rules forward between the bridges of one lab, with the source
 address unchanged. Each carries the lab's tag as a comment, so that `remove` needs no record of what was added.
+
+Distance and partitions are further rules, in the mangle table. Their comment is the tag followed by their purpose.
 """
 
 from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shlex
 import shutil
 from collections.abc import Sequence
@@ -15,7 +18,7 @@ from dataclasses import dataclass
 
 from lab.config import Config
 from lab.errors import LabError
-from lab.network import Addresses
+from lab.network import Addresses, Subnet
 from lab.process import run
 
 _HINT = "a routed lab needs iptables and root on the machine of the Docker engine"
@@ -34,6 +37,10 @@ class Rule:
 def bridge_prefix(config: Config) -> str:
     """Return the name prefix of this lab's bridges. An interface name has at most 15 characters."""
     return "lab" + hashlib.sha256(f"{config.path_hash}/{config.name}".encode()).hexdigest()[:8] + "z"
+
+
+def bridge(config: Config, subnet: Subnet) -> str:
+    return f"{bridge_prefix(config)}{subnet.number}"
 
 
 def tag(config: Config) -> str:
@@ -78,7 +85,7 @@ def expect_possible() -> None:
 
 def ensure(config: Config, where: Addresses) -> None:
     """Add the rules. A complete set is left alone, so that a running lab loses no packet."""
-    for program in ("iptables", "ip6tables") if where.v6 else ("iptables",):
+    for program in _programs(where):
         saved = _saved(program)
         chain = _USER_CHAIN if f":{_USER_CHAIN} " in saved else "FORWARD"
         desired = rules(config, where, ipv6=program == "ip6tables", forward_chain=chain)
@@ -88,11 +95,40 @@ def ensure(config: Config, where: Addresses) -> None:
             _apply(program, "-I", desired)
 
 
+def replace(config: Config, where: Addresses, purpose: str, wanted: Sequence[str], *, first: bool = False) -> None:
+    """Replace the rules of one purpose, atomically for each address family.
+
+    :param wanted: each a chain of the mangle table, and arguments.
+    :param first: put them before all other rules.
+    """
+    comment = f"{tag(config)}-{purpose}"
+    for program in _programs(where):
+        lines = [" ".join(("-D", rule.chain, *rule.arguments)) for rule in tagged(_saved(program), comment)]
+        lines += [f"{'-I' if first else '-A'} {rule} -m comment --comment {comment}" for rule in wanted]
+        script = "\n".join(("*mangle", *lines, "COMMIT", ""))
+        run([f"{program}-restore", "-w", "--noflush"], timeout=30, hint=_HINT, stdin=script)
+
+
+def purposes(config: Config) -> list[str]:
+    """Return the purposes that have rules."""
+    return _purposes(config, _saved("iptables") + (_saved("ip6tables") if shutil.which("ip6tables-save") else ""))
+
+
 def remove(config: Config) -> None:
     """Remove every rule of this lab. Only root can have added any."""
     for program in ("iptables", "ip6tables"):
         if os.geteuid() == 0 and shutil.which(f"{program}-save"):
-            _apply(program, "-D", tagged(_saved(program), tag(config)))
+            saved = _saved(program)
+            for comment in (tag(config), *(f"{tag(config)}-{purpose}" for purpose in _purposes(config, saved))):
+                _apply(program, "-D", tagged(saved, comment))
+
+
+def _purposes(config: Config, saved: str) -> list[str]:
+    return sorted(set(re.findall(rf"{tag(config)}-([\w-]+)", saved)))
+
+
+def _programs(where: Addresses) -> tuple[str, ...]:
+    return ("iptables", "ip6tables") if where.v6 else ("iptables",)
 
 
 def _saved(program: str) -> str:

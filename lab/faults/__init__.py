@@ -1,7 +1,7 @@
 """Named faults. Each is verified after injection and has a function that undoes it.
 
-Faults keep no state on this machine, only on the affected host, so `heal` works after any interruption. `heal` is
-idempotent and can be called at any time.
+A fault's only state is its effect, on the host or in the router's rules, so `heal` works after any interruption. `heal`
+is idempotent and can be called at any time.
 """
 
 from __future__ import annotations

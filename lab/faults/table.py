@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from lab.faults import clients, clock, disk, host, keeper, mysqld, network, replication, shutdown
+from lab.faults import clients, clock, disk, host, keeper, mysqld, network, places, replication, shutdown
 from lab.faults.target import Target
 
 
@@ -23,7 +23,13 @@ def nothing_to_heal(target: Target) -> None:
     """Do nothing: the fault is irreversible or clears itself."""
 
 
+def _of_a_place(fault: places.PlaceFault) -> Fault:
+    cut = f"cut the host's whole {fault.level} off from the rest of a routed lab and from this machine"
+    return Fault(fault.inject, fault.heal, f"{cut}; {'then stop all its hosts' if fault.lost else 'its hosts run on'}")
+
+
 FAULTS: dict[str, Fault] = {
+    **{fault.name: _of_a_place(fault) for fault in places.FAULTS},
     "host_frozen": Fault(
         host.host_frozen,
         host.heal_host_frozen,
@@ -161,4 +167,4 @@ FAULTS: dict[str, Fault] = {
         "hold FLUSH TABLES WITH READ LOCK continuously: transactions are received but never applied",
     ),
 }
-"""In healing order: a host must be running before anything on it can be healed."""
+"""In healing order: a host must be reachable and running before anything on it can be healed."""

@@ -232,9 +232,9 @@ def test_the_verdict_names_who_failed_over_and_the_endpoint() -> None:
     ]
 
 
-def test_host_faults_are_healed_first() -> None:
+def test_place_and_host_faults_are_healed_first() -> None:
     order = list(faults.FAULTS)
-    assert order[:2] == ["host_frozen", "host_gone"]
+    assert order[:6] == ["zone_partitioned", "city_partitioned", "zone_lost", "city_lost", "host_frozen", "host_gone"]
     assert all(fault.description for fault in faults.FAULTS.values())
     with pytest.raises(LabError, match="valid faults:"):
         faults.find("earthquake")
