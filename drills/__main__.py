@@ -18,6 +18,8 @@ from drills.balancer.cases import MUTANTS as BALANCER_MUTANTS
 from drills.comeback import run as comeback
 from drills.comeback.rewind import COMMITS
 from drills.disaster import run as disaster
+from drills.distance import mutants as distance_mutants
+from drills.distance import run as distance
 from drills.errors import DrillError
 from drills.group import run as group
 from drills.large import MEGABYTES
@@ -128,6 +130,14 @@ def parser() -> argparse.ArgumentParser:
         routed_parser.add_argument(
             "--mutant", choices=list(broken), default="", help="inject a defect: the drill must fail"
         )
+    for name, distance_drill in distance.DRILLS.items():
+        distance_parser = commands.add_parser(name, help=distance_drill.description)
+        distance_parser.add_argument(
+            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(distance_drill.cases)}"
+        )
+        distance_parser.add_argument(
+            "--mutant", choices=distance_mutants.of(name), default="", help="inject a defect: the drill must fail"
+        )
     read_replicas_parser = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
     read_replicas_parser.add_argument(
         "--mutant", choices=list(read_replicas.MUTANTS), default="", help="inject a defect: the drill must fail"
@@ -178,6 +188,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         unknown = [name for name in options.cases if name not in disaster.DRILLS[options.command].cases]
         if unknown:
             top.error(f"unknown case {', '.join(unknown)}")
+    if options.command in distance.DRILLS:
+        unknown = [name for name in options.cases if name not in distance.DRILLS[options.command].cases]
+        if unknown:
+            top.error(f"unknown case {', '.join(unknown)}")
     if options.command in group.DRILLS:
         unknown = [name for name in options.cases if name not in group.DRILLS[options.command][1]]
         if unknown:
@@ -205,6 +219,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return group.run(options.command, options.cases, options.mutant)
         if options.command in disaster.DRILLS:
             return disaster.run(options.command, options.cases, seed, options.mutant)
+        if options.command in distance.DRILLS:
+            return distance.run(options.command, options.cases, options.mutant)
         cluster = Cluster.open()
         if options.command == read_replicas.NAME:
             return read_replicas.run(cluster, options.mutant)

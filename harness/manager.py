@@ -76,14 +76,14 @@ def manager_paused(cluster: Cluster) -> Iterator[None]:
         manager.resume()
 
 
-def deployed(cluster: Cluster) -> bool:
-    return cluster.hosts.run(CONTROL_HOST, "systemctl", "is-active", UNIT, check=False) == "active"
+def deployed(cluster: Cluster, host: str = CONTROL_HOST) -> bool:
+    return cluster.hosts.run(host, "systemctl", "is-active", UNIT, check=False) == "active"
 
 
-def expect_deployed(cluster: Cluster) -> None:
+def expect_deployed(cluster: Cluster, host: str = CONTROL_HOST) -> None:
     """Raise HarnessError unless a manager is running to perform the failover."""
-    if not deployed(cluster):
-        raise HarnessError(f"{UNIT} is not running on {CONTROL_HOST}: deploy the playbook lossless.mysql_ha.manager")
+    if not deployed(cluster, host):
+        raise HarnessError(f"{UNIT} is not running on {host}: deploy the playbook lossless.mysql_ha.manager")
 
 
 class Manager:
@@ -92,15 +92,21 @@ class Manager:
     Every method raises HarnessError if there is no valid response in time.
     """
 
-    def __init__(self, cluster: Cluster, by: str = BY) -> None:
+    def __init__(self, cluster: Cluster, by: str = BY, host: str = CONTROL_HOST) -> None:
         self._cluster = cluster
         self._name = cluster.access.cluster
         self._by = by
-        expect_deployed(cluster)
+        self._host = host
+        expect_deployed(cluster, host)
+
+    @classmethod
+    def all_of(cls, cluster: Cluster) -> dict[str, Manager]:
+        """Return the manager of every control host, by host."""
+        return {host: cls(cluster, host=host) for host in cluster.hosts.names if host.startswith("control")}
 
     def ask(self, *command: str) -> Any:
         """Run ``mysql-ha`` and return its JSON. The exit status is ignored: it only signals an unhealthy cluster."""
-        text = self._cluster.hosts.run(CONTROL_HOST, "mysql-ha", "--json", *command, check=False)
+        text = self._cluster.hosts.run(self._host, "mysql-ha", "--json", *command, check=False)
         try:
             return json.loads(text)
         except ValueError as error:
@@ -122,9 +128,9 @@ class Manager:
     def acknowledge(self, entry: Mapping[str, Any]) -> None:
         self.ask("ack", str(entry["id"]), "--by", self._by)
 
-    def switchover(self) -> dict[str, Any]:
+    def switchover(self, target: str = "") -> dict[str, Any]:
         """Request a switchover; return its recovery entry or the reason for the refusal."""
-        return dict(self.ask("switchover", self._name, "--by", self._by))
+        return dict(self.ask("switchover", self._name, *(("--to", target) if target else ()), "--by", self._by))
 
     def pause(self) -> None:
         """Pause the manager with an expiry, because a killed run cannot resume it."""
@@ -179,7 +185,7 @@ class Manager:
 
     def report_as_written(self, entry: Mapping[str, Any]) -> dict[str, Any]:
         """Return the report as a plain dictionary, which works for any version of the collection."""
-        return parse_journal_report(self._cluster.hosts.run(CONTROL_HOST, "cat", str(entry["journal"])))
+        return parse_journal_report(self._cluster.hosts.run(self._host, "cat", str(entry["journal"])))
 
 
 def parse_journal_report(journal: str) -> dict[str, Any]:

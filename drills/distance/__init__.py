@@ -1,0 +1,1 @@
+"""Drills for the loss and the partition of a zone or city."""
