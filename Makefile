@@ -11,6 +11,15 @@ yes = $(filter yes Yes YES,$(1))
 
 # These need routed zones and HAProxy, and run in a separate lab next to the main one (lab/README.md).
 ROUTED_DRILLS := routed_crash routed_partition routed_shutdown balancer read_replicas
+# These share another separate lab, which is converted to the layout that each needs.
+DISTANCE_DRILLS := zone_lost city_lost city_partitioned two_cities
+ifneq ($(filter $(DISTANCE_DRILLS),$(SCENARIO))$(filter bench-distance,$(MAKECMDGOALS)),)
+override LAB_LAYOUT := $(or $(filter two_cities,$(SCENARIO)),$(if $(filter zone_lost,$(SCENARIO)),three_zones,three_cities))
+endif
+ifneq ($(LAB_LAYOUT),)
+export LAB_LAYOUT
+LAB_COMPANION := distance
+endif
 ifeq ($(SCENARIO),read_replicas)
 export LAB_DB_HOSTS ?= 5
 endif
@@ -39,7 +48,7 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 # These convert the lab to an InnoDB Cluster and do not convert it back.
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members multi_primary_conflict router_restart
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities $(GROUP_DRILLS) $(ROUTED_DRILLS)
 # These need a manager, as the playbook drills do.
 MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade total_loss total_loss_offsite rollback staging_copy $(ROUTED_DRILLS)
 # Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
@@ -58,7 +67,7 @@ PLAYBOOK := $(VENV)/ansible-playbook
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ZONES, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
@@ -92,7 +101,7 @@ demo: lab-up ## deploy a cluster with a manager, crash the primary under load, f
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or a fault matrix scenario
+drill: $(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else
@@ -164,6 +173,13 @@ managed: deployed
 .PHONY: bench
 bench: managed ## run the benchmarks (benchmarks/README.md)
 	$(VENV)/python -m benchmarks $(BENCH_ARGS)
+ifeq ($(BENCH_ARGS),)
+	$(MAKE) bench-distance LAB_COMPANION=distance
+endif
+
+.PHONY: bench-distance
+bench-distance: lab-up ## measure three cities at 0, 5 and 25 ms, against Group Replication: BENCH_ARGS=crash, RUNS=3, MINUTES=10
+	$(VENV)/python -m benchmarks.distance $(if $(RUNS),--runs $(RUNS)) $(if $(MINUTES),--minutes $(MINUTES)) $(BENCH_ARGS)
 
 .PHONY: bench-manager
 bench-manager: managed ## measure the manager's write outage, alternating with Group Replication: RUNS=20

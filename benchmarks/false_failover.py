@@ -263,10 +263,11 @@ def _ended(process: subprocess.Popen[str]) -> dict[str, Any]:
 
 
 def measure(cluster: Cluster, minutes: float) -> list[Result]:
-    manager = Manager(cluster)
+    managers = Manager.all_of(cluster).values()
     primary = cluster.primary()
-    manager.ready(primary.name)
-    known = [entry["id"] for entry in manager.history()]
+    for manager in managers:
+        manager.ready(primary.name)
+    known = {manager: [entry["id"] for entry in manager.history()] for manager in managers}
     haproxy = Instance(cluster)
     haproxy.wait_for(primary.name)
     started_at, routing = time.time(), haproxy.status()
@@ -282,7 +283,7 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         found = _ended(process)
         marked = mark_downs(routing, haproxy.status())
         commits = len(writer.acknowledged(primary.server_uuid)) - before
-    seen, entries = found["seen"], manager.since(known)
+    seen, entries = found["seen"], [entry for manager, ids in known.items() for entry in manager.since(ids)]
     journal = cluster.hosts.run(
         CONTROL_HOST, "journalctl", "--no-pager", "-o", "cat", "-u", UNIT, "--since", f"@{began:.0f}"
     )

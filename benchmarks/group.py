@@ -1,4 +1,4 @@
-"""A single-primary Group Replication group of three extra mysqld on the lab's database hosts, next to the cluster.
+"""A single-primary Group Replication group of one extra mysqld on each database host, next to the cluster.
 
 Each member is a transient unit without restart, with its own data directory, port and configuration. ``prepared``
 initializes an empty server for each member once. Every ``running`` starts from a copy of it, so no run is affected by
@@ -163,6 +163,12 @@ class Group:
     def send_signal(self, name: str, signal: str) -> None:
         """Send a signal (KILL, STOP) to the group's mysqld on a host."""
         self._hosts.run(name, "systemctl", "kill", "--kill-whom=main", f"--signal={signal}", UNIT)
+
+    def set_primary(self, name: str) -> None:
+        """Switch over to the member on a host."""
+        (server,) = [server for server in self.servers if server.name == name]
+        uuid = self._sql(server, "SELECT @@GLOBAL.server_uuid")
+        self._sql(server, f"SELECT group_replication_set_as_primary('{uuid}')")
 
     def _begin(self, server: Server, settings: Mapping[str, str]) -> None:
         self._configure(server, settings)
