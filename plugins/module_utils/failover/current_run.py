@@ -9,19 +9,22 @@ from typing import Any, Iterable, Iterator, Mapping, NoReturn, Optional, Protoco
 
 from ..errors import HaError
 from ..gtid import GtidSet
-from ..journal import END, Journal
+from ..journal import END, TESTIMONY, Journal
 from ..refusal import Refusal
 from ..server.applier_progress import ApplierActivity
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology.diagnose import Diagnosis, diagnose
-from ..topology.proof import Proof
+from ..topology.proof import Proof, semi_sync_report_as_result
 from ..topology.semi_sync_report import SemiSyncReport
 from . import plan, read_replicas
 from .faults import reach
 from .plan import EMERGENCY, Elected, NextTerm, Request, Start
 from .report import Refused, Report
 from .wait_applied import ApplierWait
+
+CATCH_UP = "catch_up"
+"""The journal record of a replica that is re-pointed to another replica."""
 
 
 class Effects(Protocol):
@@ -101,6 +104,7 @@ class Run:
         self.report = Report(journal.run_id, request.mode)
         self.frozen: list[str] = []
         self.carried: Optional[CarriedSemiSyncState] = None
+        self._former_sources: dict[str, tuple[ServerState, Member]] = {}
         self._acknowledgement = acknowledgement
         self._began = 0.0
 
@@ -138,6 +142,22 @@ class Run:
     def member(self, name: str) -> Member:
         return next(m for m in self.members if m.name == name)
 
+    def carry(self, carried: CarriedSemiSyncState) -> None:
+        """Keep the old primary's last reported semi-sync state, and journal it: this run may die too."""
+        self.carried = carried
+        self.journal.write(
+            TESTIMONY,
+            testimony=semi_sync_report_as_result(carried.testimony),
+            received=str(carried.received),
+            revision=carried.revision,
+            old_primary_uuid=carried.old_primary_uuid,
+        )
+
+    def record_catch_up(self, state: ServerState, donor: str, old_primary: Member) -> None:
+        """Journal that this replica leaves the old primary, so that it is re-pointed back if nothing is promoted."""
+        self.journal.write(CATCH_UP, member=state.name, donor=donor, source=dataclasses.asdict(old_primary))
+        self._former_sources[state.name] = state, old_primary
+
     # --- refusing ----------------------------------------------------------------------------------------------------
     def refuse(self, refusal: Refusal) -> NoReturn:
         """Restart the stopped receivers, end the failover journal and raise the refusal.
@@ -152,7 +172,11 @@ class Run:
 
     def restart_receivers(self) -> None:
         """Start the stopped receivers again, including those that were only connecting. Nothing was promoted."""
-        for name, error in self.effects.start_receivers(self.frozen).items():
+        outcome = self.effects.start_receivers([name for name in self.frozen if name not in self._former_sources])
+        for state, source in self._former_sources.values():
+            outcome.update(self.effects.repoint_replicas([state], source, acknowledge=True))
+        self._former_sources = {}
+        for name, error in outcome.items():
             if error:
                 self.report.notes.append(f"{name}: cannot restart the receiver: {error.message}")
         self.frozen = []

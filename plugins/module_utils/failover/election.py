@@ -17,12 +17,19 @@ from .plan import (
     Elected,
     Request,
     Start,
+    in_primary_city,
     make_reason,
     make_refusal,
     marked_never_promote,
+    other_city_needs_approval,
     registered_names,
     switchover_target_problems,
 )
+
+CATCH_UP_LIMIT = 1000
+"""The most transactions that a server may lack and still be preferred to one that has them all. Writes are unavailable
+while it fetches them.
+"""
 
 
 def elect_new_primary(
@@ -34,14 +41,16 @@ def elect_new_primary(
     *,
     excluded: Mapping[str, str] = MappingProxyType({}),
 ) -> Union[Elected, Refusal]:
-    """Choose the new primary of an emergency failover: the most advanced replica, by *received* GTIDs.
+    """Choose the new primary of an emergency failover.
 
-    A server with errant transactions is not a candidate, and what it received is ignored. Among the servers that
-    received everything, prefer in this order: one that is already partly promoted (writable), the requested one, one
-    whose settings keep everything it receives, the higher priority, the smaller apply backlog, the name.
+    A server with errant transactions is not a candidate, and what it received is ignored. One that did not receive
+    everything is a candidate if another can be its donor. Prefer in this order: one that is already partly promoted
+    (writable), the requested one, one whose settings keep everything it receives, one that lacks at most
+    ``CATCH_UP_LIMIT`` transactions, the higher priority, the old primary's city, fewer missing transactions, the
+    smaller apply backlog, the name.
 
     :param servers: the semi-sync replicas whose receivers are stopped.
-    :param excluded: servers whose applier stalled earlier in this run, and why.
+    :param excluded: servers that failed to apply or fetch earlier in this run, and why.
     """
     request = dataclasses.replace(request, never=(*request.never, *marked_never_promote(start.term, members)))
     without_errant = [s for s in servers if not errant.get(s.name)]
@@ -65,21 +74,25 @@ def elect_new_primary(
                 lacks={s.name: str(received - s.received) for s in without_errant},
             )
         )
-    candidates = [
-        s
-        for s in complete
-        if s.name not in excluded and not (s.applier and s.applier.delay) and _promotable(request, s.name)
-    ]
+    able = [s for s in without_errant if s.name not in excluded and not (s.applier and s.applier.delay)]
+    # A replica serves its binlog, so a donor must apply and log everything.
+    donors = [s for s in able if s in complete and not s.writable and not promotion_blockers(s.settings)]
+    candidates = [s for s in able if (s in complete or (donors and not s.writable)) and _promotable(request, s.name)]
     if not candidates:
         return make_refusal(_no_promotable_candidate(request, complete, excluded))
+    if request.stay_in_city:
+        local = [s for s in candidates if in_primary_city(start.term, s.server_uuid)]
+        if not local:
+            return make_refusal(other_city_needs_approval(start.term, [s.name for s in candidates]))
+        candidates = local
     if request.primary not in (AUTO, *(s.name for s in candidates)):
         return make_refusal(
             make_reason(
                 "named_server_lacks_transactions",
-                f"cannot promote {request.primary}: it did not receive all transactions, is excluded, or its receiver"
-                " was not stopped",
+                f"cannot promote {request.primary}: it lacks transactions that no replica can send it, is excluded, or"
+                " its receiver was not stopped",
                 "Set primary (mysql_ha_primary in a playbook) to auto.",
-                complete=[s.name for s in candidates],
+                complete=[s.name for s in candidates if s in complete],
                 lacks={s.name: str(received - s.received) for s in without_errant if s.name == request.primary},
             )
         )
@@ -90,11 +103,18 @@ def elect_new_primary(
             not s.writable,
             s.name != request.primary,
             bool(promotion_blockers(s.settings)),
+            len(received - s.received) > CATCH_UP_LIMIT,
             -priority.get(s.name, 0),
+            not in_primary_city(start.term, s.server_uuid),
+            len(received - s.received),
             len(s.unapplied),
             s.name,
         ),
     )
+    if best not in complete:
+        donor = min(donors, key=lambda s: (len(s.unapplied), s.name)).name
+        fetches = f"fetches {len(received - best.received)} transactions from {donor}"
+        return Elected(best.name, best.server_uuid, received, (fetches,), donor)
     why = [f"received everything that the {len(without_errant)} stopped replicas received"]
     if best.unapplied:
         why.append(f"{len(best.unapplied)} transactions left to apply")
@@ -106,8 +126,10 @@ def choose_switchover_target(
 ) -> Union[str, Refusal]:
     """Choose the new primary of a switchover.
 
-    That is the requested server; otherwise the eligible semi-sync replica with the highest priority, then the smallest
-    apply backlog, then the first name. The preconditions (``plan.py``) have checked that one is healthy.
+    That is the requested server; otherwise the eligible semi-sync replica with the highest priority, then one in the
+    primary's city, then the smallest apply backlog, then the first name.
+
+    The preconditions (``plan.py``) have checked that one is healthy.
     """
     if request.primary != AUTO:
         return request.primary
@@ -126,7 +148,15 @@ def choose_switchover_target(
                 "Run the playbook lossless.mysql_ha.site first.",
             )
         )
-    return min(eligible, key=lambda n: (-priority.get(n, 0), len(observation.states[n].unapplied), n))
+    return min(
+        eligible,
+        key=lambda n: (
+            -priority.get(n, 0),
+            not in_primary_city(start.term, reachable[n]),
+            len(observation.states[n].unapplied),
+            n,
+        ),
+    )
 
 
 def _no_promotable_candidate(request: Request, complete: Sequence[ServerState], excluded: Mapping[str, str]) -> Reason:

@@ -20,7 +20,7 @@ from ..topology import proof as proofs
 from ..topology.proof import Proof
 from ..topology.semi_sync_report import evaluate_heartbeat
 from . import election, plan
-from .current_run import Run, require_k_replicas
+from .current_run import CarriedSemiSyncState, Run, require_k_replicas
 from .plan import Elected, NextTerm, Start
 from .report import Report
 
@@ -110,7 +110,7 @@ def _stop_receivers(run: Run, start: Start) -> Observation:
 
 # --- elect, apply, prove --------------------------------------------------------------------------------------------
 def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
-    """Elect the new primary and wait until it has applied everything. If its applier stalls, elect an equal one."""
+    """Elect the new primary and wait until it has applied everything. If it cannot, elect another."""
     excluded: dict[str, str] = {}
     while True:
         with run.phase("elect"):
@@ -119,12 +119,53 @@ def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
             elected = election.elect_new_primary(run.request, start, held, run.members, errant, excluded=excluded)
         if isinstance(elected, Refusal):
             run.refuse(elected)
+        if elected.donor:
+            with run.phase("catch_up"):
+                failures = _catch_up(run, start, frozen, elected)
+            if failures:
+                run.report.notes += [f"{name}: {why}" for name, why in failures.items()]
+                excluded.update(failures)
+                continue
         with run.phase("apply"):
             failure = run.wait_applied(elected.name, elected.received)
         if not failure:
             return elected
         run.report.notes.append(f"{elected.name} has not applied its relay log: {failure}")
         excluded[elected.name] = failure
+
+
+def _catch_up(run: Run, start: Start, frozen: Observation, elected: Elected) -> dict[str, str]:
+    """Let the elected server fetch what it lacks from its donor, and stop its receiver again.
+
+    Meanwhile it is not connected to the old primary, so that stays fenced. The proof follows as for any other server.
+
+    :returns: the server at fault and why; empty on success.
+    """
+    failure = run.wait_applied(elected.donor, elected.received)
+    if failure:
+        return {elected.donor: failure}
+    # Change no source for a promotion that would be refused. And only the donor shows how fresh the old primary's last
+    # heartbeat was, so keep that in case the donor fails too.
+    proof, _state = _prove(run, start, frozen, dataclasses.replace(elected, name=elected.donor))
+    refusal = plan.check_proof(proof, run.request)
+    if refusal:
+        run.report.record_proof(proof)
+        run.refuse(refusal)
+    run.carry(CarriedSemiSyncState(proof.testimony, elected.received, start.term.revision, start.old_primary_uuid))
+    state = frozen.states[elected.name]
+    old_primary = next(m for m in start.term.members if m.server_uuid == start.old_primary_uuid)
+    run.record_catch_up(state, elected.donor, old_primary)
+    run.effects.keep_locks()
+    error = (
+        run.effects.repoint_replicas([state], run.member(elected.donor), acknowledge=True)[state.name]
+        or run.effects.connected([state.name])[state.name]
+    )
+    failure = error.message if error else run.wait_applied(state.name, elected.received)
+    error = run.effects.stop_receivers([state.name])[state.name]
+    if failure or error:
+        return {state.name: f"it cannot fetch from {elected.donor}: {failure or (error and error.message)}"}
+    run.report.notes.append(f"{state.name} fetched {elected.received - state.received} from {elected.donor}")
+    return {}
 
 
 def _find_errant_gtids(run: Run, start: Start, observation: Observation) -> dict[str, GtidSet]:

@@ -11,6 +11,7 @@ PHASES = (
     "silence",
     "freeze",
     "elect",
+    "catch_up",
     "apply",
     "prepare",
     "block",

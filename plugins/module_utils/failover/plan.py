@@ -40,6 +40,7 @@ class Request:
       receive nothing from the primary for long enough. A replica whose count is unchanged is not watched again.
     * ``cut``: network partition. The primary may be reachable from this host, if fewer than k semi-sync replicas
       receive from it.
+    * ``stay_in_city``: elect only a server in the old primary's city.
     """
 
     mode: str
@@ -53,6 +54,7 @@ class Request:
     never: tuple[str, ...] = ()
     quiet: Mapping[str, int] = dataclasses.field(default_factory=dict)
     cut: bool = False
+    stay_in_city: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -80,12 +82,16 @@ class Start:
 
 @dataclasses.dataclass(frozen=True)
 class Elected:
-    """The server chosen as the new primary, and why. ``received`` is all that the stopped replicas received."""
+    """The server chosen as the new primary, and why. ``received`` is all that the stopped replicas received.
+
+    ``donor``: the replica from which it must first fetch what it lacks of that; empty if it lacks nothing.
+    """
 
     name: str
     server_uuid: str
     received: GtidSet
     reasons: tuple[str, ...]
+    donor: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -131,6 +137,24 @@ def marked_never_promote(term: TermRow, members: Sequence[Member]) -> frozenset[
     Both are consulted because the caller's list may be out of date.
     """
     return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay)
+
+
+def in_primary_city(term: TermRow, server_uuid: str) -> bool:
+    """Return whether the membership record places the server in its primary's city."""
+    cities = {m.server_uuid: m.city.strip().casefold() for m in term.members}
+    return cities.get(server_uuid) == cities.get(term.primary_uuid)
+
+
+def other_city_needs_approval(term: TermRow, candidates: Sequence[str]) -> Reason:
+    city = next((m.city for m in term.members if m.server_uuid == term.primary_uuid), "")
+    return make_reason(
+        "other_city_needs_approval",
+        f"no server in {city or 'the city of the primary'} can be promoted, and a failover to another city needs an"
+        " operator (other_city: approve)",
+        "To approve it, run the playbook lossless.mysql_ha.failover.",
+        city=city,
+        candidates=list(candidates),
+    )
 
 
 def check_preconditions(request: Request, observation: Observation, diagnosis: Diagnosis) -> Union[Start, Refusal]:
@@ -419,6 +443,8 @@ def _emergency_problems(
         )
     if len(set(reachable.values())) < required and not request.accept_data_loss:
         reasons.append(_too_few_replicas(term, reachable, required))
+    if request.stay_in_city and reachable and not any(in_primary_city(term, uuid) for uuid in reachable.values()):
+        reasons.append(other_city_needs_approval(term, sorted(reachable)))
     if not reachable:
         reasons.append(
             make_reason(
@@ -685,7 +711,7 @@ def _promotion_sentences(start: Start) -> list[str]:
         return [
             f"lock {start.locks} of the semi-sync replicas {replicas}",
             f"stop the receivers of {replicas}; at least {start.required} of {start.term.n} must stop",
-            "elect the server that received everything",
+            "elect a server, which first fetches anything that only another one received",
             "apply its relay log, then prove that no acknowledged transaction is missing",
             "re-point the other stopped replicas to it as semi-sync replicas",
             f"promote it in term {start.term.term + 1}: enable semi-sync, allow writes, write the membership record",

@@ -17,7 +17,7 @@ from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.diagnose import Diagnosis
 from . import emergency, plan, switchover
-from .current_run import CarriedSemiSyncState, Run
+from .current_run import CATCH_UP, CarriedSemiSyncState, Run
 from .plan import EMERGENCY, PLANNED, Elected, Start
 from .report import Report
 
@@ -55,14 +55,9 @@ def carry_over_last_state(run: Run, start: Start) -> None:
 
 
 def _carry_over(run: Run, record: Mapping[str, Any]) -> None:
-    """Adopt an earlier run's record of the old primary's semi-sync state, and journal it: this run may die too."""
-    run.carried = CarriedSemiSyncState(
-        proofs.semi_sync_report_from_result(record["testimony"]),
-        GtidSet.parse(record["received"]),
-        record["revision"],
-        record["old_primary_uuid"],
-    )
-    run.journal.write(TESTIMONY, **_payload(record))
+    """Adopt an earlier run's record of the old primary's semi-sync state."""
+    testimony, received = proofs.semi_sync_report_from_result(record["testimony"]), GtidSet.parse(record["received"])
+    run.carry(CarriedSemiSyncState(testimony, received, record["revision"], record["old_primary_uuid"]))
 
 
 def _payload(record: Mapping[str, Any]) -> dict[str, Any]:
@@ -100,15 +95,27 @@ def _roll_back(run: Run, unfinished: InterruptedRun, observation: Observation, d
             switchover.undo_interrupted(run, start, old, ahead)
     else:
         _lock_reachable(run, unfinished.stopped_receivers(), observation)
-        stopped = [n for n in unfinished.stopped_receivers() if n in observation.states]
+        run.frozen = [n for n in unfinished.stopped_receivers() if n in observation.states]
+        if diagnosis.term and diagnosis.term.term == unfinished.term:
+            _adopt_catch_ups(run, unfinished, observation)
+        # Without a primary, the receivers stay stopped for this run, and are restarted if it is refused.
         if _primary_reachable(diagnosis):
-            errors = run.effects.start_receivers(stopped)
-            run.report.notes += [f"{n}: {e.message}" for n, e in errors.items() if e]
-        else:
-            # The receivers stay stopped for this run, and are restarted if it is refused.
-            run.frozen = stopped
+            run.restart_receivers()
     run.journal.close_other(unfinished, "undone")
     run.report.notes.append(f"rolled back run {unfinished.run_id}, which was interrupted before any promotion")
+
+
+def _adopt_catch_ups(run: Run, unfinished: InterruptedRun, observation: Observation) -> None:
+    """Take over the replicas that still point to their read-only donor. A promotion may have taken any other since."""
+    for record in unfinished.records:
+        if record["what"] != CATCH_UP:
+            continue
+        state, donor = observation.states.get(record["member"]), observation.states.get(record["donor"])
+        if state is None or state.receiver is None or donor is None or donor.writable:
+            continue
+        address = run.member(donor.name)
+        if (state.receiver.source_host, state.receiver.source_port) == (address.host, address.replication_port):
+            run.record_catch_up(state, donor.name, Member(**record["source"]))
 
 
 def _primary_reachable(diagnosis: Diagnosis) -> bool:

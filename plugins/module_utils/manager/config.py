@@ -27,6 +27,8 @@ from .verdict import PartitionThreshold, Timing
 PATH = "/etc/lossless-mysql-ha/manager.json"
 STATE_DIRECTORY = "/var/lib/lossless-mysql-ha/manager"
 JOURNAL_DIRECTORY = "/var/lib/lossless-mysql-ha/journal"
+AUTOMATIC, APPROVE = "automatic", "approve"
+"""The values of ``other_city``: whether a failover that leaves the primary's city needs an operator."""
 
 _NEXT_STEP = "Correct the variables of the manager role and run it again. A running manager keeps its old settings."
 _CREATE_HINT = "Run the manager role, which writes this file."
@@ -82,6 +84,7 @@ class ClusterConfig:
     survey_every: float = 300.0
     backups: Optional[BackupHost] = None
     innodb_cluster: bool = False
+    other_city: str = AUTOMATIC
 
     @property
     def candidates(self) -> tuple[Member, ...]:
@@ -144,6 +147,7 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "cooldown": (NUMBER, Rules.cooldown),
     "lower_k": (str, NEVER),
     "preferred_zone": (str, ""),
+    "other_city": (str, AUTOMATIC),
     "maintenance": (list, []),
     "hooks": (dict, {}),
     "replication_cut": (dict, {}),
@@ -243,6 +247,7 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
             (*place, "replication_cut", "after"), f"after must not be shorter than stall ({timing.stall:g} s)"
         )
     _one_of(document, place, values, "lower_k", (NEVER, TO_REMAINING))
+    _one_of(document, place, values, "other_city", (AUTOMATIC, APPROVE))
     _one_of(document, place, values, "acknowledgement", ("disk", "memory"))
     for key in ("cooldown", "stall_timeout", "block_budget", "effect_deadline"):
         if values[key] < 0 or (key != "cooldown" and not values[key]):
@@ -281,6 +286,7 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
         acknowledgement=values["acknowledgement"],
         never=never,
         preferred_zone=values["preferred_zone"],
+        other_city=values["other_city"],
         before=_hooks(document, (*place, "hooks", "before"), hooks["before"]),
         after=_hooks(document, (*place, "hooks", "after"), hooks["after"]),
         stall_timeout=float(values["stall_timeout"]),

@@ -112,6 +112,9 @@ def _promotion(
     if isinstance(elected, Refusal):
         return elected
     state = frozen.states[elected.name]
+    if elected.donor:
+        state = dataclasses.replace(state, executed=elected.received, receiver=None)
+        held = tuple(state if s.name == state.name else s for s in held)
     reported = semi_sync_report.evaluate_heartbeat(start.term, state, held)
     facts = proof.collect_proof_facts(start.term, state, held, reported, at=frozen.wall)
     refusal = plan.check_proof(proof.prove(start.term, state, held, reported, facts), request)

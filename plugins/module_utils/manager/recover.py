@@ -17,7 +17,7 @@ from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
 from ..failover.run import fail_over, new_run_id
 from . import hook_template, hooks
-from .config import ClusterConfig, Hook
+from .config import APPROVE, ClusterConfig, Hook
 from .history import History
 from .policy import (
     AUTOMATIC,
@@ -85,6 +85,7 @@ def request_for(config: ClusterConfig, cause: Cause) -> Request:
         never=config.never,
         quiet=dict(cause.quiet),
         cut=cause.cut,
+        stay_in_city=config.other_city == APPROVE,
     )
 
 

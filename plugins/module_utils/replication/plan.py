@@ -712,12 +712,6 @@ class Planner:
             yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, but is configured not to be promoted. Switch over, then run again"
-        for member in self.desired.members:
-            if member.never_promote and member.acknowledges and member is not self.own:
-                yield (
-                    f"{member.name} is a semi-sync replica marked never_promote: if it alone receives the last"
-                    " transactions of a failed primary, the failover is refused until an operator names it"
-                )
         for state in self.served:
             if self._has_manual_delay(state):
                 yield (

@@ -203,3 +203,19 @@ def test_only_one_of_two_concurrent_runs_acts(lossless: Any) -> None:
     if failed[0]["code"] == "locked":
         assert "lossless.mysql_ha" in failed[0]["msg"]
     assert sum(writable(s) for s in cluster.servers[1:]) == 1
+
+
+def test_preferred_server_fetches_from_a_replica_that_is_never_promoted(lossless: Any) -> None:
+    cluster, failover = lossless(3)
+    s1, s2, s3 = cluster.servers
+    s1.sql(*TABLE)
+    s2.catches_up(s1)
+    s2.sql("STOP REPLICA IO_THREAD")
+    s3.sql("STOP REPLICA SQL_THREAD")
+    s1.sql("INSERT INTO app.ledger VALUES (3, 30)")
+    s1.kill()
+    members = [s.as_member(never_promote=s is s3) for s in cluster.servers]
+    done = failover(mode="emergency", members=members)
+    assert (done["new_primary"], done["zero_loss"]) == ("s2", "proven"), done
+    assert "catch_up" in [phase["name"] for phase in done["phases"]]
+    assert rows(s2) == [1, 2, 3] and s2.replica() == {} and s3.replica()["Source_Host"] == s2.address

@@ -53,6 +53,16 @@ def after_crash(size: int = 3, k: int = 1) -> Cluster:
     return cluster
 
 
+def after_crash_with_one_ahead(size: int = 3, k: int = 1, **roles: dict[str, object]) -> Cluster:
+    """Return a crashed cluster in which only the last k replicas have the last commit. By default db2 is preferred."""
+    cluster = Cluster(size, k, **(roles or {"db2": {"priority": 200}}))
+    for server in cluster.followers("db1")[:-k]:
+        server.receiver = CONNECTING
+    assert cluster.commit("db1")
+    cluster.kill("db1")
+    return cluster
+
+
 def after_control_host_partition(size: int = 3, k: int = 1) -> Cluster:
     """Return a cluster whose primary is alive, but for now unreachable from the control host and its replicas."""
     cluster = Cluster(size, k)
@@ -124,6 +134,7 @@ def check_after_partition(cluster: Cluster, new_primary: str) -> None:
 SITUATIONS: dict[str, tuple[Callable[[], Cluster], Request, Adversary]] = {
     "crash, n=2 k=1": (after_crash, Request(EMERGENCY), commit_on_all_writable),
     "crash, n=4 k=2": (lambda: after_crash(5, 2), Request(EMERGENCY), commit_on_all_writable),
+    "crash with catch-up, n=2 k=1": (after_crash_with_one_ahead, Request(EMERGENCY), commit_on_all_writable),
     "switchover, n=2 k=1": (Cluster, Request(PLANNED, primary="db2"), commit_on_all_writable),
     "switchover, n=2 k=2": (lambda: Cluster(3, 2), Request(PLANNED, primary="db2"), commit_on_all_writable),
     "switchover, n=4 k=2": (lambda: Cluster(5, 2), Request(PLANNED, primary="db4"), commit_on_all_writable),

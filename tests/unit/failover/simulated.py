@@ -246,7 +246,8 @@ class Cluster:
         if server.configured:
             receiver = Receiver(
                 state=server.receiver,
-                source_host=server.source,
+                source_host=next((m.host for m in self.members if m.name == server.source), ""),
+                source_port=3306,
                 source_uuid=self.servers[server.source].uuid if server.source else "",
                 retrieved=server.relay,
                 auto_position=True,

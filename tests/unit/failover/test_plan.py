@@ -358,6 +358,7 @@ LATER_CODES = {
     "too_few_followers",
     "every_candidate_errant",
     "diverged",
+    "other_city_needs_approval",
     "no_able_candidate",
     "named_server_lacks_transactions",
     "too_few_acknowledgers_left",
@@ -499,6 +500,7 @@ def at(number: int, received: int, executed: int | None = None, **changes: Any) 
 
 
 OPEN = {"read_only": False, "super_read_only": False}
+FILTERS = {"@filter.channel:.replicate_ignore_db": "big"}
 PRIORITIES = (member(2, priority=10), member(3, priority=200), member(4, priority=100))
 
 
@@ -507,7 +509,9 @@ PRIORITIES = (member(2, priority=10), member(3, priority=200), member(4, priorit
     [
         ("the most advanced by what it received, not by what it executed", [at(2, 100, 50), at(3, 90, 90)], {}, "db2"),
         ("equal: the higher priority", [at(2, 100), at(3, 100), at(4, 100)], {"members": PRIORITIES}, "db3"),
-        ("priority never beats transactions", [at(2, 101), at(3, 100)], {"members": PRIORITIES}, "db2"),
+        ("priority, after a catch-up", [at(2, 1100), at(3, 100)], {"members": PRIORITIES}, "db3"),
+        ("priority is not worth a long catch-up", [at(2, 1101), at(3, 100)], {"members": PRIORITIES}, "db2"),
+        ("the requested one is worth it", [at(2, 1101), at(3, 100)], {"primary": "db3"}, "db3"),
         ("equal priority: less to apply", [at(2, 100, 10), at(3, 100, 90)], {}, "db3"),
         ("all equal: the name", [at(4, 100), at(3, 100), at(2, 100)], {}, "db2"),
         ("the requested one", [at(2, 100), at(3, 100)], {"primary": "db3"}, "db3"),
@@ -559,8 +563,8 @@ def test_election_chooses_the_new_primary(
             "no_able_candidate",
         ),
         (
-            "the requested one is behind",
-            [at(2, 101), at(3, 100)],
+            "the requested one is behind a replica that filters",
+            [at(2, 101, settings=FILTERS), at(3, 100)],
             {"primary": "db3"},
             "named_server_lacks_transactions",
         ),
@@ -612,7 +616,7 @@ sequences = st.integers(1, 30).flatmap(
     asked=st.sampled_from(["auto", "db2", "db3", "db9"]),
     priorities=st.lists(st.integers(0, 3), min_size=6, max_size=6),
 )
-def test_elected_server_received_everything_and_is_eligible(
+def test_elected_server_or_its_donor_received_everything(
     servers: list[ServerState], stray: set[int], excluded: set[int], asked: str, priorities: list[int]
 ) -> None:
     errant = {f"db{n}": gtids(f"{n}:1") for n in stray if f"db{n}" in {s.name for s in servers}}
@@ -621,13 +625,15 @@ def test_elected_server_received_everything_and_is_eligible(
     outcome = elect(*servers, primary=asked, errant=errant, excluded=dict.fromkeys(out, "stuck"), members=members)
     sound = [s for s in servers if s.name not in errant]
     everything = union(s.received for s in sound)
-    able = [s for s in sound if everything <= s.received and s.name not in out and not (s.applier and s.applier.delay)]
+    usable = [s for s in sound if s.name not in out and not (s.applier and s.applier.delay)]
+    donors = {s.name for s in usable if everything <= s.received and not s.writable}
+    able = [s for s in usable if (donors and not s.writable) or everything <= s.received]
     if isinstance(outcome, Refusal):
         assert not able or asked not in ("auto", *(s.name for s in able))
         return
     winner = next(s for s in servers if s.name == outcome.name)
     assert winner in able
-    assert everything <= winner.received
+    assert not outcome.donor if everything <= winner.received else outcome.donor in donors and not winner.writable
     assert outcome.received == everything
     if asked != "auto" and not any(s.writable for s in able):
         assert outcome.name == asked

@@ -184,11 +184,9 @@ def test_never_promote_in_the_record_applies_to_every_caller(mode: str, tmp_path
     assert row is not None and [m.name for m in row.members if m.never_promote] == ["db2"]
 
 
-def test_most_advanced_never_promote_replica_must_be_named(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("named", "promoted"), [("auto", "db3"), ("db2", "db2")])
+def test_most_advanced_never_promote_replica_is_promoted_only_by_name(tmp_path: Path, named, promoted) -> None:
     cluster = Cluster(3, 1, db2={"never_promote": True})
     only_received_by(cluster, "db2")
-    with pytest.raises(Refused) as refused:
-        run(cluster, FAILOVER, tmp_path)
-    assert refused.value.code == "no_able_candidate"
-    assert run(cluster, Request(EMERGENCY, primary="db2"), tmp_path).zero_loss == "proven"
-    check(cluster, "db2")
+    assert run(cluster, Request(EMERGENCY, primary=named), tmp_path).zero_loss == "proven"
+    check(cluster, promoted)

@@ -193,9 +193,9 @@ def test_the_first_primary_is_one_that_may_be_promoted() -> None:
     assert codes(run(world, dataclasses.replace(desired, primary="s1"))[0]) == ["never_promoted"]
 
 
-def test_never_promote_semi_sync_replica_causes_a_warning() -> None:
+def test_never_promote_semi_sync_replica_causes_no_warning() -> None:
     end, _done = run(lossless(3), inventory(3, s3=NEVER))
-    assert "s3 is a semi-sync replica marked never_promote" in end.warnings[0]
+    assert end == Settled("s1")
 
 
 @pytest.mark.parametrize("role", [READ, DELAYED])

@@ -1,0 +1,12 @@
+---
+minor_changes:
+  - >-
+    A failover can promote a replica that did not receive everything: it first fetches the rest from the most advanced
+    one. So priorities hold despite latency, and a ``never_promote`` replica no longer blocks a failover.
+  - >-
+    Among servers of equal priority, failover and switchover prefer the primary's city. With the manager's setting
+    ``other_city: approve``, only an operator fails over to another city.
+bugfixes:
+  - >-
+    A semi-sync replica that was unreachable during a failover went on replicating from the old primary. The manager now
+    re-points and registers it.
