@@ -8,12 +8,13 @@ No decisions are made here.
 
 from __future__ import annotations
 
+import concurrent.futures
 import dataclasses
 import functools
 import time
-from typing import Any, Callable, Optional, Sequence
+from typing import Any, Callable, Collection, Optional, Sequence
 
-from ..errors import HaError, combine_errors, defect
+from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
 from ..server import applier, client_sessions, scheduled_events, schema, xa
@@ -24,9 +25,9 @@ from ..server.deadline import Deadline
 from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
 from ..server.locks import KEEP_EVERY, Locks
-from ..server.pool import in_parallel
+from ..server.pool import in_background, in_parallel
 from ..server.session import Session, StatementFailed
-from ..server.state import Member, Observation, ServerState, TermRow
+from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import lineage
 from ..topology.observe import Members
 
@@ -40,8 +41,8 @@ CONNECT_SECONDS = 5.0
 """Time limit for a receiver to connect. The first attempt may fail; the next follows a second later (connect_retry)."""
 
 UNREACHABLE_SECONDS = 0.1
-"""Time limit for one more poll of a server that the manager has found unreachable for seconds. Polling the lab's
-members, including the connection, took 15 to 50 ms on an idle machine (``observe`` in benchmarks).
+"""Least time for one more poll of a server that the manager has found unreachable. It also gets as long as the other
+members need, so that this follows the network's round trip time.
 """
 
 WORK_SECONDS = 4.0
@@ -69,11 +70,11 @@ class ReplicationLogin:
 class LiveEffects:
     """The operations on a real cluster.
 
-    ``deadline``: seconds for one operation on one server. ``silent``: a member that is expected to be unreachable.
+    ``deadline``: seconds for one operation on one server. ``silent``: members that are expected to be unreachable.
     """
 
     def __init__(
-        self, members: Members, cluster: str, login: ReplicationLogin, *, deadline: float, silent: str = ""
+        self, members: Members, cluster: str, login: ReplicationLogin, *, deadline: float, silent: Collection[str] = ()
     ) -> None:
         self._members = members
         self._login = login
@@ -92,24 +93,19 @@ class LiveEffects:
 
     def observe(self, names: Optional[Sequence[str]] = None) -> Observation:
         asked = [m.name for m in self._members.members] if names is None else list(names)
-        if self._silent not in asked:
-            return self._members.observe(asked, within=self._deadline)
-        others = [name for name in asked if name != self._silent]
-        work = {
-            "others": functools.partial(self._members.observe, others, within=self._deadline),
-            "silent": functools.partial(self._members.observe, [self._silent], within=UNREACHABLE_SECONDS),
-        }
-        seen = in_parallel(work, within=self._deadline * 1.5)
-        parts = [part for part in seen.values() if isinstance(part, Observation)]
-        for part in seen.values():
-            if isinstance(part, HaError):
-                raise part
-        if len(parts) != len(work):
-            raise defect("polling the members did not end at its deadline")
-        answers = {**parts[0].answers, **parts[1].answers}
-        return dataclasses.replace(
-            parts[0], members=tuple(m for m in self._members.members if m.name in answers), answers=answers
-        )
+        poll = functools.partial(self._members.observe, within=self._deadline)
+        doubtful = {name: in_background(functools.partial(poll, [name])) for name in asked if name in self._silent}
+        if not doubtful:
+            return poll(asked)
+        began = time.monotonic()
+        seen = poll([name for name in asked if name not in doubtful])
+        concurrent.futures.wait(doubtful.values(), timeout=max(began + UNREACHABLE_SECONDS - time.monotonic(), 0.0))
+        answers, now = dict(seen.answers), time.monotonic()
+        for name, future in doubtful.items():
+            late = NoAnswer(name, TIMED_OUT, f"{name}: no response within {now - began:.2f} s", 0, began, now)
+            answers[name] = future.result().answers[name] if future.done() else late
+        members = tuple(m for m in self._members.members if m.name in answers)
+        return dataclasses.replace(seen, members=members, answers=answers)
 
     def wait(self, seconds: float) -> None:
         """Sleep while keeping the locks alive, for example to see that the primary sends nothing.
@@ -325,10 +321,9 @@ class LiveEffects:
         if threads.begun:
             self._roll_back_partial_transaction(state, others)
             threads = self._stop_receiver_if_applied(session)
-        if threads.configured:
-            session.execute("STOP REPLICA FOR CHANNEL ''", within=within)
-            session.execute("RESET REPLICA ALL FOR CHANNEL ''", within=within)
-        semi_sync.set_acknowledge(session, False, within=within)
+        remove = [("STOP REPLICA FOR CHANNEL ''", ()), ("RESET REPLICA ALL FOR CHANNEL ''", ())]
+        stop_acknowledging = semi_sync.acknowledge_statement(session, False, within=within)
+        session.batch([*(remove if threads.configured else ()), stop_acknowledging], within=within)
 
     def _stop_receiver_if_applied(self, session: Session) -> repoint.Threads:
         """Stop the receiver, and check that everything received has been executed.

@@ -14,7 +14,7 @@ from typing import Sequence
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Refusal
-from ..server.state import Observation, ServerState
+from ..server.state import OFF, Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
@@ -96,11 +96,12 @@ def _stop_receivers(run: Run, start: Start) -> Observation:
         for name, error in run.effects.stop_receivers(start.acknowledgers).items():
             if error:
                 run.report.notes.append(f"cannot stop the receiver of {name}: {error.message}")
-        for name, error in run.effects.start_appliers(start.acknowledgers).items():
-            if error:
-                run.report.notes.append(f"{name}: {error.message}")
         run.effects.keep_locks()
         after = run.effects.observe(list(start.acknowledgers))
+        idle = [s.name for s in after.states.values() if s.applier and s.applier.state == OFF]
+        if idle:
+            run.report.notes += [f"{name}: {e.message}" for name, e in run.effects.start_appliers(idle).items() if e]
+            after = run.effects.observe(list(start.acknowledgers))
         refusal = plan.check_enough_stopped(start, after, run.request)
         if refusal:
             run.refuse(refusal)

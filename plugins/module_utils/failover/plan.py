@@ -41,6 +41,7 @@ class Request:
     * ``cut``: network partition. The primary may be reachable from this host, if fewer than k semi-sync replicas
       receive from it.
     * ``stay_in_city``: elect only a server in the old primary's city.
+    * ``unreachable``: members that the manager has just failed to reach, and that are not waited for.
     """
 
     mode: str
@@ -55,6 +56,7 @@ class Request:
     quiet: Mapping[str, int] = dataclasses.field(default_factory=dict)
     cut: bool = False
     stay_in_city: bool = False
+    unreachable: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)

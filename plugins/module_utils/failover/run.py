@@ -55,9 +55,10 @@ def fail_over(
         login,
         settings={"lock_wait_timeout": 1},
         connect_within=request.deadline,
+        batches=True,
         program=f"lossless.mysql_ha {run_id} on {socket.gethostname()} pid {os.getpid()}",
     )
-    effects = LiveEffects(pool, cluster, replication, deadline=request.deadline, silent=silent)
+    effects = LiveEffects(pool, cluster, replication, deadline=request.deadline, silent={silent, *request.unreachable})
     journal = Journal(journal_directory, cluster, run_id)
     try:
         return Procedure(

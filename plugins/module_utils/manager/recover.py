@@ -63,6 +63,7 @@ class Cause:
 
     ``quiet``: see ``failover.plan.Request``. ``term``: the current term. ``silent``: the primary is unreachable, so the
     failover does not wait for it. ``cut``: it is reachable, but partitioned from its replicas.
+    ``unreachable``: the members that failed their last polls.
     """
 
     verdict: str = ""
@@ -73,6 +74,7 @@ class Cause:
     quiet: Mapping[str, int] = dataclasses.field(default_factory=dict)
     silent: bool = False
     cut: bool = False
+    unreachable: tuple[str, ...] = ()
 
 
 def request_for(config: ClusterConfig, cause: Cause) -> Request:
@@ -85,6 +87,7 @@ def request_for(config: ClusterConfig, cause: Cause) -> Request:
         never=config.never,
         quiet=dict(cause.quiet),
         cut=cause.cut,
+        unreachable=cause.unreachable,
         stay_in_city=config.other_city == APPROVE,
     )
 

@@ -346,6 +346,7 @@ class Manager:
             quiet=verdict.quiet_heartbeat_counts(watched, config.timing),
             silent=not cut,
             cut=cut,
+            unreachable=tuple(name for name, mark in watched.marks.items() if mark.misses >= 2),
         )
         if act.dry_run:
             try:

@@ -27,7 +27,7 @@ from ..server import applier as applying
 from ..server.applier_progress import StallTimer
 from ..server.deadline import Deadline
 from ..server.dialect import RETRY_FOREVER, SUPER_READ_ONLY
-from ..server.session import Session, StatementFailed
+from ..server.session import Session, Statement, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member, ServerState
 from ..topology.lineage import rejoin_command
 from . import semi_sync
@@ -36,6 +36,7 @@ DEFAULT_CA = "/etc/lossless-mysql-ha/tls/ca.pem"
 POLL_EVERY = 0.05
 ACTIVITY_POLL_EVERY = 0.25
 """Seconds between reads of the applier's activity, which cost more than reads of its position."""
+_START = "START REPLICA FOR CHANNEL ''"
 _STOP_TIMED_OUT = frozenset({1875, 1876})
 """Errors of a STOP REPLICA that timed out (rpl_stop_replica_timeout). The thread still stops by itself."""
 
@@ -89,13 +90,21 @@ _THREADS = """SELECT @@GLOBAL.server_uuid AS server_uuid, c.HOST AS host, c.AUTO
     WHERE CHANNEL_NAME = ''"""
 
 
+_READ: tuple[Statement, ...] = (
+    (_THREADS, ()),
+    ("SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.gtid_executed AS executed", ()),
+)
+
+
 def read_threads(session: Session, *, within: float) -> Threads:
     """Read both threads. The received set is read before the executed set, so the backlog is never understated."""
-    deadline = Deadline(within)
-    row = session.one(_THREADS, within=deadline.left)
-    after = session.one(
-        "SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.gtid_executed AS executed", within=deadline.for_polling
-    )
+    return _execute_and_read(session, within=within)
+
+
+def _execute_and_read(session: Session, *statements: Statement, within: float, secret: bool = False) -> Threads:
+    """Execute the statements, then read both threads, in one batch."""
+    channel, (after,) = session.batch([*statements, *_READ], within=within, secret=secret)[-2:]
+    row = channel[0] if channel else {}
     receiver = str(row.get("receiver") or OFF)
     return Threads(
         server_uuid=str(after["server_uuid"]).lower(),
@@ -170,7 +179,9 @@ def stop_receiver(session: Session, *, within: float) -> Threads:
         return threads
     # Even if it reads OFF: this also stops a receiver that has just failed or is about to start.
     try:
-        session.execute("STOP REPLICA IO_THREAD FOR CHANNEL ''", within=deadline.left)
+        threads = _execute_and_read(session, ("STOP REPLICA IO_THREAD FOR CHANNEL ''", ()), within=deadline.left)
+        if threads.receiver == OFF:
+            return threads
     except StatementFailed as error:
         if error.errno not in _STOP_TIMED_OUT:
             raise
@@ -368,7 +379,8 @@ def repoint(
     )
     if before.configured and before.auto_position:
         # The applier must run while the source is changed: with both threads stopped the relay logs would be deleted.
-        start_applier(session, within=deadline.left)
+        if before.applier == OFF:
+            start_applier(session, within=deadline.left)
     else:
         if before.configured:
             # The channel uses file and position: apply everything first. Only then may the relay logs be deleted.
@@ -382,16 +394,14 @@ def repoint(
                 raise _relay_log_lost(session.name, before, "would be discarded")
         options["SOURCE_AUTO_POSITION"] = 1
     clause, values = _clause(options)
-    session.execute(f"CHANGE REPLICATION SOURCE TO {clause} FOR CHANNEL ''", values, within=deadline.left, secret=True)
-    after = read_threads(session, within=deadline.left)
+    change = f"CHANGE REPLICATION SOURCE TO {clause} FOR CHANNEL ''", values
+    after = _execute_and_read(session, change, within=deadline.left, secret=True)
     if before.retrieved - (after.retrieved | after.executed):
         # The applier stopped by itself between the check and the change. The primary still has everything, but this
         # must be reported.
         raise _relay_log_lost(session.name, before, "was discarded")
-    if acknowledge is not None:
-        semi_sync.set_acknowledge(session, acknowledge, within=deadline.left)
-    start(session, within=deadline.left)
-    return read_threads(session, within=deadline.left)
+    setting = [] if acknowledge is None else [semi_sync.acknowledge_statement(session, acknowledge, within=within)]
+    return _execute_and_read(session, *setting, (_START, ()), within=deadline.left)
 
 
 def stop_errant_replica(session: Session, state: ServerState, *, within: float) -> None:
@@ -459,7 +469,7 @@ def require_same_read_only_server(session: Session, server_uuid: str, *, within:
 
 def start(session: Session, *, within: float) -> None:
     """Start both threads. A thread that is already running is unaffected."""
-    session.execute("START REPLICA FOR CHANNEL ''", within=within)
+    session.execute(_START, within=within)
 
 
 def _relay_log_lost(name: str, threads: Threads, what: str) -> HaError:

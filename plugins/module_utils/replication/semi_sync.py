@@ -13,7 +13,7 @@ from typing import Optional
 
 from ..errors import HaError
 from ..server import dialect
-from ..server.session import Session, get_dialect
+from ..server.session import Session, Statement, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
 POLL_EVERY = 0.05
@@ -112,5 +112,9 @@ def disable_source(session: Session, *, applier_may_wait: bool = False, within: 
 # --- the replica side ------------------------------------------------------------------------------------------------
 def set_acknowledge(session: Session, on: bool, *, within: float) -> None:
     """Enable or disable replica-side semi-sync. It takes effect when the receiver next connects."""
+    session.execute(*acknowledge_statement(session, on, within=within), within=within)
+
+
+def acknowledge_statement(session: Session, on: bool, *, within: float) -> Statement:
     name = variable(session, "rpl_semi_sync_replica_enabled", within=within)
-    session.execute(f"SET GLOBAL {name} = {'ON' if on else 'OFF'}", within=within)
+    return f"SET GLOBAL {name} = {'ON' if on else 'OFF'}", ()

@@ -118,8 +118,11 @@ class Locks:
 
     def _acquire(self, wait: int, expired: threading.Event, session: Session) -> str:
         """Take the lock. Return an empty string on success, otherwise a description of the holder."""
-        session.execute("SET SESSION wait_timeout = %s", (LOCK_SECONDS,), within=self._within)
-        row = session.one("SELECT GET_LOCK(%s, %s) AS got", (self._name, wait), within=wait + self._within)
+        statements = [
+            ("SET SESSION wait_timeout = %s", (LOCK_SECONDS,)),
+            ("SELECT GET_LOCK(%s, %s) AS got", (self._name, wait)),
+        ]
+        (row,) = session.batch(statements, within=wait + self._within)[-1]
         if int(row.get("got") or 0) != 1:
             holder = self._holder(session)
             session.execute("SET SESSION wait_timeout = %s", (WAIT_TIMEOUT,), within=self._within)

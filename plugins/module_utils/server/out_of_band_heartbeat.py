@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Optional
+from typing import Iterable, Optional
 
 from . import schema
 from .session import Session, StatementFailed
@@ -36,7 +36,7 @@ _KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
         ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = '{{}}'"""
 READ_SQL = _KEEPER_VARIABLE.format(VARIABLE)
 
-_REFUSED = frozenset({1044, 1142, 1143, 1146})
+REFUSED = frozenset({1044, 1142, 1143, 1146})
 """Errors for an older account that cannot read the grants. Only the heartbeat rows count then."""
 
 _SELECT_CURRENT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence,
@@ -59,10 +59,9 @@ def publish_heartbeat(session: Session, out_of_band: OutOfBandHeartbeat, *, with
     session.execute(PUBLISH_SQL, (text,), within=within)
 
 
-def read_published(session: Session, *, within: float) -> tuple[OutOfBandHeartbeat, ...]:
-    """Return all out-of-band heartbeats stored on this server."""
-    parsed = map(parse, keeper_variable(session, VARIABLE, within=within))
-    return tuple(out_of_band for out_of_band in parsed if out_of_band is not None)
+def parse_all(texts: Iterable[str]) -> tuple[OutOfBandHeartbeat, ...]:
+    """Parse the values that ``READ_SQL`` returns."""
+    return tuple(out_of_band for out_of_band in map(parse, texts) if out_of_band is not None)
 
 
 def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
@@ -70,7 +69,7 @@ def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
     try:
         rows = session.query(_KEEPER_VARIABLE.format(name), within=within)
     except StatementFailed as error:
-        if error.errno in _REFUSED:
+        if error.errno in REFUSED:
             return []
         raise
     return [str(row["word"]) for row in rows]

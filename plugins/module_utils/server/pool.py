@@ -23,12 +23,7 @@ def in_parallel(work: Mapping[str, Callable[[], Result]], *, within: float) -> d
     :returns: for each name its result, the ``HaError`` that it raised, or ``None`` if it missed the deadline. Any other
         exception is a bug and is re-raised.
     """
-    futures: dict[str, concurrent.futures.Future[Result]] = {}
-    for name, function in work.items():
-        future: concurrent.futures.Future[Result] = concurrent.futures.Future()
-        # Daemon threads, not an executor: process exit must not wait for a thread stuck on a dead connection.
-        threading.Thread(target=_run_into_future, args=(future, function), name=f"member-{name}", daemon=True).start()
-        futures[name] = future
+    futures = {name: in_background(function, f"member-{name}") for name, function in work.items()}
     concurrent.futures.wait(futures.values(), timeout=within)
     outcome: dict[str, Result | HaError | None] = {}
     for name, future in futures.items():
@@ -43,6 +38,13 @@ def in_parallel(work: Mapping[str, Callable[[], Result]], *, within: float) -> d
         else:
             raise error
     return outcome
+
+
+def in_background(function: Callable[[], Result], name: str = "member") -> concurrent.futures.Future[Result]:
+    """Run a function in a daemon thread. Unlike with an executor, process exit does not wait for a dead connection."""
+    future: concurrent.futures.Future[Result] = concurrent.futures.Future()
+    threading.Thread(target=_run_into_future, args=(future, function), name=name, daemon=True).start()
+    return future
 
 
 def _run_into_future(future: concurrent.futures.Future[Any], function: Callable[[], Any]) -> None:
@@ -68,8 +70,12 @@ class Pool:
         connect_within: float = 1.0,
         program: str = PROGRAM,
         logins: Optional[Mapping[str, Login]] = None,
+        batches: bool = False,
     ) -> None:
-        """:param logins: logins by member name, for members that do not use ``login``."""
+        """:param logins: logins by member name, for members that do not use ``login``.
+        :param batches: see ``Session.connect``.
+        """
+        self._batches = batches
         self.members = tuple(members)
         self.login = login
         self._logins = dict(logins or {})
@@ -127,6 +133,7 @@ class Pool:
             within=self._connect_within,
             settings=self._settings,
             program=self._program,
+            batches=self._batches,
         )
         self._sessions[name] = opened
         return opened

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading one server's state, with six read-only statements on one connection.
+"""Reading one server's state, with one batch of six read-only statements.
 
 The binlog name and filters need a seventh statement: see ``read_log``.
 """
@@ -7,13 +7,13 @@ The binlog name and filters need a seventh statement: see ``read_log``.
 from __future__ import annotations
 
 import time
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping
 
 from ..gtid import GtidSet
 from . import dialect, out_of_band_heartbeat, schema, settings
 from .deadline import Deadline
-from .session import Row, Session, StatementFailed
-from .state import Applier, Heartbeat, Receiver, SemiSync, ServerState, TermRow
+from .session import Row, Session, Statement, StatementFailed
+from .state import Applier, Receiver, SemiSync, ServerState
 
 _IDENTITY = (
     "server_uuid",
@@ -63,8 +63,6 @@ _CONNECTION = """SELECT SERVICE_STATE AS state, RECEIVED_TRANSACTION_SET AS retr
     JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = ''"""
 
-_MISSING_TABLE_ERRORS = frozenset({1049, 1146})
-
 
 def read_state(session: Session, *, within: float) -> ServerState:
     """Read everything that the planners need to know about one server.
@@ -73,16 +71,9 @@ def read_state(session: Session, *, within: float) -> ServerState:
     :raises StatementFailed: see ``Session.query``.
     """
     started = time.monotonic()
-    deadline = Deadline(within)
-
-    names = _IDENTITY + settings.NAMES
-    placeholders = ", ".join(["%s"] * len(names))
-    rows = session.query(_VARIABLES.format(names=placeholders), names, within=deadline.left)
+    rows, channels, connections, terms, beats, published = _read_all(session, Deadline(within))
     values = {str(row["name"]): str(row["value"]) for row in rows}
     session.dialect = dialect.probe(session.version, values)
-    channels = session.query("SHOW REPLICA STATUS", within=deadline.left)
-    connection = session.one(_CONNECTION, within=deadline.left) if channels else {}
-    term, heartbeats = _read_cluster_rows(session, deadline)
     status = next((row for row in channels if row.get("Channel_Name", "") == ""), None)
     return ServerState(
         name=session.name,
@@ -97,14 +88,14 @@ def read_state(session: Session, *, within: float) -> ServerState:
         offline_mode=_on(values["offline_mode"]),
         uptime=int(values.get("uptime", 0)),
         clock=float(values["@clock"]),
-        receiver=_receiver(status, connection) if status else None,
+        receiver=_receiver(status, connections[0] if connections else {}) if status else None,
         applier=_applier(status) if status else None,
         channels=tuple(str(row.get("Channel_Name", "")) for row in channels),
         semi_sync=_semi_sync(values, session.dialect),
-        term=term,
-        heartbeats=heartbeats,
+        term=schema.term_from_row(terms[0]) if terms else None,
+        heartbeats=tuple(schema.heartbeat_from_row(row) for row in beats),
         # Only replicas receive out-of-band heartbeats.
-        out_of_band_heartbeats=out_of_band_heartbeat.read_published(session, within=deadline.left) if status else (),
+        out_of_band_heartbeats=out_of_band_heartbeat.parse_all(str(row["word"]) for row in published if status),
         settings={name: value for name, value in values.items() if name not in (*_IDENTITY, *_GTIDS)},
         asked_at=started,
         answered_at=time.monotonic(),
@@ -125,19 +116,25 @@ def read_log(session: Session, *, within: float) -> tuple[str, Mapping[str, str]
     return str(row.get("File") or ""), filters
 
 
-def _read_cluster_rows(session: Session, deadline: Deadline) -> tuple[Optional[TermRow], tuple[Heartbeat, ...]]:
-    """Read the membership record and the heartbeat rows. A missing schema is not an error."""
+def _read_all(session: Session, deadline: Deadline) -> list[list[Row]]:
+    """Return the rows of the six statements. A missing schema, or no right to read the last, is not an error."""
+    names = _IDENTITY + settings.NAMES
+    statements: list[Statement] = [
+        (_VARIABLES.format(names=", ".join(["%s"] * len(names))), names),
+        ("SHOW REPLICA STATUS", ()),
+        (_CONNECTION, ()),
+        (schema.SELECT_TERM, ()),
+        (schema.SELECT_HEARTBEATS, ()),
+        (out_of_band_heartbeat.READ_SQL, ()),
+    ]
     try:
-        term = session.one(schema.SELECT_TERM, within=deadline.left)
-        beats = session.query(schema.SELECT_HEARTBEATS, within=deadline.left)
+        return session.batch(statements, within=deadline.left)
     except StatementFailed as error:
-        if error.errno in _MISSING_TABLE_ERRORS:
-            return None, ()
+        if len(error.completed) in (3, 4) and error.errno in schema.MISSING_TABLE_ERRORS:
+            return [*error.completed[:3], [], [], []]
+        if len(error.completed) == 5 and error.errno in out_of_band_heartbeat.REFUSED:
+            return [*error.completed, []]
         raise
-    return (
-        schema.term_from_row(term) if term else None,
-        tuple(schema.heartbeat_from_row(row) for row in beats),
-    )
 
 
 def _on(value: str) -> bool:

@@ -179,33 +179,16 @@ def write_term(session: Session, row: TermRow, *, within: float) -> None:
     The commit waits for k acknowledgements like any other, so its return proves that writes progress. If two writers
     use the same revision, the primary key makes the server reject the second.
     """
-    members = members_as_json(row)
+    values: tuple[Any, ...] = (row.revision, row.term, row.primary_uuid, members_as_json(row), row.k, row.wait_point)
+    values += (row.acknowledgement, row.no_tx_base, row.proof, row.run_id, row.reason)
     heartbeat = adapt_to_dialect(session, WRITE_HEARTBEAT, within=within)
-    session.execute("START TRANSACTION", within=within)
+    statements = [("START TRANSACTION", ()), (INSERT_TERM, values), (heartbeat, (row.term,)), ("COMMIT", ())]
     try:
-        session.execute(
-            INSERT_TERM,
-            (
-                row.revision,
-                row.term,
-                row.primary_uuid,
-                members,
-                row.k,
-                row.wait_point,
-                row.acknowledgement,
-                row.no_tx_base,
-                row.proof,
-                row.run_id,
-                row.reason,
-            ),
-            within=within,
-        )
-        session.execute(heartbeat, (row.term,), within=within)
+        session.batch(statements, within=within)
     except StatementFailed:
         if session.usable:
             session.execute("ROLLBACK", within=within)
         raise
-    session.execute("COMMIT", within=within)
 
 
 def write_heartbeat(session: Session, term: int, *, within: float) -> None:

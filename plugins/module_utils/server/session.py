@@ -23,7 +23,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from . import dialect, session_variables
-from .deadline import total_timeout
+from .deadline import Deadline, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
 
 try:
@@ -35,6 +35,8 @@ except ImportError:
     PYMYSQL_IMPORT_ERROR = traceback.format_exc()
 
 Row = dict[str, Any]
+Statement = tuple[str, Sequence[Any]]
+"""SQL and its values."""
 
 PROGRAM = "lossless.mysql_ha"
 """The ``program_name`` connection attribute that the server shows."""
@@ -46,6 +48,8 @@ first statement.
 NO_PLUGIN = 1524
 """Error for an authentication plugin that is not loaded, such as ``mysql_native_password`` on 8.4."""
 _LOGIN_ERRORS = frozenset({1044, 1045, 1130, 1131, 1698, 3118, 3159, 3955, NO_PLUGIN}) | EXPIRED
+_MULTI_STATEMENTS = 1 << 16
+"""The client capability CLIENT_MULTI_STATEMENTS."""
 _LOST = frozenset({2006, 2013, 2014, 2055})
 
 LOCAL_USER = "lossless_local"
@@ -83,11 +87,15 @@ class RawResult:
 
 
 class StatementFailed(HaError):
-    """A failed statement. ``errno`` is MySQL's error number, or 0 if there was none."""
+    """A failed statement. ``errno`` is MySQL's error number, or 0 if there was none.
+
+    ``completed``: in a batch, the rows of the statements before it.
+    """
 
     def __init__(self, code: str, message: str, *, errno: int = 0, **details: Any) -> None:
         super().__init__(code, message, **details)
         self.errno = errno
+        self.completed: list[list[Row]] = []
 
 
 class ConnectFailed(HaError):
@@ -118,6 +126,10 @@ def _to_json_value(value: Any) -> Any:
         except UnicodeDecodeError:
             return bytes(value).hex()
     return value
+
+
+def _to_json_rows(rows: Sequence[Row]) -> list[Row]:
+    return [{key: _to_json_value(value) for key, value in row.items()} for row in rows]
 
 
 def _kind_of(error: BaseException) -> str:
@@ -180,7 +192,8 @@ class Session:
     statement waits for the connection to be free; ``when_idle`` skips the statement instead.
     """
 
-    def __init__(self, connection: Any, name: str, version: str) -> None:
+    def __init__(self, connection: Any, name: str, version: str, batches: bool = False) -> None:
+        self._batches = batches
         self._connection = connection
         self._statement_lock = threading.Lock()
         self.name = name
@@ -200,6 +213,7 @@ class Session:
         program: str = PROGRAM,
         sock: Optional[socket.socket] = None,
         context: Optional[ssl.SSLContext] = None,
+        batches: bool = False,
     ) -> Session:
         """Open a connection and set the session variables that all statements rely on (``session_variables``).
 
@@ -208,6 +222,8 @@ class Session:
         :param program: the ``program_name`` connection attribute.
         :param sock: a socket that is already connected to the server; it is closed on failure.
         :param context: a TLS context to use instead of building one from the login; for callers with many connections.
+        :param batches: let ``batch`` use one round trip. Never set it for a connection that runs a user's SQL: one
+            string could then hold several statements.
         :raises ConnectFailed: with ``kind``, which is ``not_supported`` for an unsupported server.
         """
         if PYMYSQL_IMPORT_ERROR:
@@ -228,6 +244,7 @@ class Session:
             "autocommit": None,
             "cursorclass": pymysql.cursors.DictCursor,
             "program_name": program,
+            "client_flag": _MULTI_STATEMENTS if batches else 0,
         }
         if login.unix_socket:
             arguments["unix_socket"] = login.unix_socket
@@ -270,7 +287,7 @@ class Session:
                 evidence=dict(evidence, errno=number),
                 next_step=NEXT_STEP[kind],
             ) from error
-        session = cls(connection, name, str(connection.get_server_info()))  # type: ignore[no-untyped-call]
+        session = cls(connection, name, str(connection.get_server_info()), batches)  # type: ignore[no-untyped-call]
         try:
             problem = dialect.unsupported(session.version, "")
             if problem:
@@ -316,6 +333,40 @@ class Session:
         """
         with self._exclusive(sql, within):
             return self._query(sql, values, within, secret)
+
+    def batch(self, statements: Sequence[Statement], *, within: float, secret: bool = False) -> list[list[Row]]:
+        """Run statements in order until one fails, and return the rows of each. Otherwise like ``query``.
+
+        :param secret: the first statement has a secret. It must be the first: the server shows what it has not parsed.
+        """
+        results: list[list[Row]] = []
+        deadline = Deadline(within)
+        try:
+            with self._exclusive(statements[0][0], within):
+                if self._batches:
+                    self._send_together(statements, results, within, secret)
+                else:
+                    for sql, values in statements:
+                        results.append(self._query(sql, values, deadline.for_polling, secret and not results))
+        except StatementFailed as error:
+            error.completed = results
+            raise
+        return results
+
+    def _send_together(
+        self, statements: Sequence[Statement], results: list[list[Row]], within: float, secret: bool
+    ) -> None:
+        connection = self._ready(within)
+        started = time.monotonic()
+        try:
+            with connection.cursor() as cursor:
+                cursor.execute(";\n".join(cursor.mogrify(sql, tuple(values) or None) for sql, values in statements))
+                results.append(_to_json_rows(cursor.fetchall()))
+                while cursor.nextset():
+                    results.append(_to_json_rows(cursor.fetchall()))
+        except (pymysql.err.MySQLError, OSError) as error:
+            sql, secret = statements[len(results)][0], secret and not results
+            raise self._failure(error, sql, time.monotonic() - started, within, secret) from (None if secret else error)
 
     def query_exact(self, sql: str, *, within: float, most: int) -> RawResult:
         """Run a query like ``query``, but return raw values for comparison, and keep at most ``most`` rows in memory.
@@ -389,7 +440,7 @@ class Session:
                 rows = cursor.fetchall()
         except (pymysql.err.MySQLError, OSError) as error:
             raise self._failure(error, sql, time.monotonic() - started, within, secret) from (None if secret else error)
-        return [{key: _to_json_value(value) for key, value in row.items()} for row in rows]
+        return _to_json_rows(rows)
 
     def _each_row(self, sql: str, take: Callable[[tuple[Any, ...]], None], within: float) -> tuple[str, ...]:
         connection = self._ready(within)

@@ -37,10 +37,17 @@ class Members(Pool):
         program: str = PROGRAM,
         logins: Optional[Mapping[str, Login]] = None,
         logs: bool = True,
+        batches: bool = False,
     ) -> None:
         """:param logs: whether ``observe`` also reads the binlog name and filters."""
         super().__init__(
-            members, login, settings=settings, connect_within=connect_within, program=program, logins=logins
+            members,
+            login,
+            settings=settings,
+            connect_within=connect_within,
+            program=program,
+            logins=logins,
+            batches=batches,
         )
         self._reads_logs = logs
         self._logs: dict[str, tuple[Session, str, Mapping[str, str]]] = {}

@@ -13,13 +13,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, ServerState
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 
 SUPER, READ_ONLY = "SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF"
 ARMED = "is it armed?"
 BLOCK = "SET GLOBAL super_read_only = ON"
 
 
-class Session:
+class Session(Batches):
     """A session that fails the configured statements and ignores the others."""
 
     name = "db1"
@@ -186,7 +187,6 @@ class PartialTransactionReplica(Session):
 def leave(pool: Pool, monkeypatch: pytest.MonkeyPatch, follower: PartialTransactionReplica) -> None:
     pool.opened = [follower]
     monkeypatch.setattr(effects_module, "CONNECT_SECONDS", 0.1)
-    monkeypatch.setattr(effects_module.semi_sync, "set_acknowledge", lambda *_where, **_how: None)
     state = ServerState("db1", "u", 1, "9.7.4", GtidSet())
     effects(pool).leave_source(state, [Member(name, name) for name in ("db2", "db3", "db4")])
 
@@ -197,7 +197,7 @@ def test_partial_transaction_is_rolled_back_by_connecting_to_another_source(
     follower = PartialTransactionReplica("db3")
     leave(pool, monkeypatch, follower)
     assert len([sql for sql in follower.log if sql.startswith("CHANGE")]) == 2
-    assert [sql.split(" FOR ")[0] for sql in follower.log[-2:]] == ["STOP REPLICA", "RESET REPLICA ALL"]
+    assert [sql.split(" FOR ")[0] for sql in follower.log[-3:-1]] == ["STOP REPLICA", "RESET REPLICA ALL"]
 
 
 def test_applier_in_a_partial_transaction_is_not_stopped(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -211,14 +211,13 @@ def test_applier_in_a_partial_transaction_is_not_stopped(pool: Pool, monkeypatch
 
 def test_transaction_that_just_finished_needs_no_rollback(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
     follower = PartialTransactionReplica("nobody")
-    read = effects_module.repoint.read_threads
+    read = effects_module.repoint.stop_receiver
 
     def once(session: Any, *, within: float) -> Any:
         found = read(session, within=within)
-        if "IO_THREAD" in str(follower.log):
-            follower.begun = ""
+        follower.begun = ""
         return found
 
-    monkeypatch.setattr(effects_module.repoint, "read_threads", once)
+    monkeypatch.setattr(effects_module.repoint, "stop_receiver", once)
     leave(pool, monkeypatch, follower)
     assert not [sql for sql in follower.log if sql.startswith("CHANGE")]

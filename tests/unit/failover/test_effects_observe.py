@@ -4,15 +4,13 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Sequence
 from typing import Any, cast
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import (
-    UNREACHABLE_SECONDS,
-    LiveEffects,
-    ReplicationLogin,
-)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
+    REFUSED,
     TIMED_OUT,
     Member,
     NoAnswer,
@@ -23,34 +21,40 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe
 MEMBERS = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
 
 
-class RecordingMembers:
-    """A fake ``Members`` that records which members were polled, with which timeout."""
+class SlowMembers:
+    """A fake ``Members`` whose members answer once the test allows it, or the named other member has answered."""
 
     members = MEMBERS
 
-    def __init__(self) -> None:
-        self.asked: list[tuple[tuple[str, ...], float]] = []
-        self._lock = threading.Lock()
+    def __init__(self, **waits_for: str) -> None:
+        self._waits_for = waits_for
+        self.answered = {name: threading.Event() for name in ("db1", "db2", "db3", "never")}
 
     def observe(self, names: Sequence[str], *, within: float) -> Observation:
-        with self._lock:
-            self.asked.append((tuple(names), within))
-        answers: dict[str, Any] = {name: NoAnswer(name, TIMED_OUT, "no answer") for name in names}
+        for name in names:
+            if name in self._waits_for:
+                self.answered[self._waits_for[name]].wait(within)
+                time.sleep(0.2)
+            self.answered[name].set()
+        answers: dict[str, Any] = {name: NoAnswer(name, REFUSED, "its own answer") for name in names}
         return Observation(tuple(m for m in MEMBERS if m.name in names), answers)
 
 
-def poll(silent: str, names: Sequence[str] | None = None) -> tuple[Observation, list[tuple[tuple[str, ...], float]]]:
-    asked = RecordingMembers()
-    effects = LiveEffects(cast(Members, asked), "ledger", ReplicationLogin("r", ""), deadline=1.5, silent=silent)
-    return effects.observe(names), sorted(asked.asked)
+def kinds(members: SlowMembers, *silent: str) -> dict[str, str]:
+    login = effects.ReplicationLogin("r", "")
+    seen = effects.LiveEffects(cast(Members, members), "ledger", login, deadline=30.0, silent=silent).observe()
+    members.answered["never"].set()
+    return {member.name: seen.silent[member.name].kind for member in seen.members}
 
 
-def test_unreachable_member_is_polled_with_a_short_timeout() -> None:
-    seen, asked = poll("db2")
-    assert asked == [(("db1", "db3"), 1.5), (("db2",), UNREACHABLE_SECONDS)]
-    assert [m.name for m in seen.members] == ["db1", "db2", "db3"] and set(seen.answers) == {"db1", "db2", "db3"}
+def test_members_that_are_known_to_be_unreachable_are_not_waited_for() -> None:
+    found = kinds(SlowMembers(db1="never", db2="never"), "db1", "db2")
+    assert found == {"db1": TIMED_OUT, "db2": TIMED_OUT, "db3": REFUSED}
 
 
-def test_all_members_get_the_same_timeout_by_default() -> None:
-    assert poll("")[1] == [(("db1", "db2", "db3"), 1.5)]
-    assert poll("db2", ["db1", "db3"])[1] == [(("db1", "db3"), 1.5)]
+def test_such_a_member_gets_as_long_as_the_others_need() -> None:
+    assert set(kinds(SlowMembers(db2="db1", db3="db2"), "db2").values()) == {REFUSED}
+
+
+def test_all_other_members_are_waited_for() -> None:
+    assert set(kinds(SlowMembers(db2="db1")).values()) == {REFUSED}

@@ -17,10 +17,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
     StepExecutor,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import GoOnline
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 from simulated_cluster import desired_state, lossless, uuid
 
 
-class Server:
+class Server(Batches):
     """A fake that is both pool and session, and reports the values of its fields."""
 
     def __init__(self, number: int) -> None:

@@ -20,15 +20,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
     StepExecutor,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import StopThreads, WaitReceived
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import session as sessions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 from simulated_cluster import desired_state, lossless, uuid
 
 OPTIONS = ExecutionOptions(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
 
 
-class Server:
+class Server(Batches):
     """A fake primary or replica that reports the values of its fields and stops threads on request."""
 
     version = "9.7.4"
@@ -211,12 +213,12 @@ def test_slow_replica_is_distinguished_from_an_unresponsive_one(monkeypatch: pyt
     """The first of two queries uses nearly all the time. The second still gets a reasonable timeout."""
     now, given = [0.0], []
 
-    class Busy(Server):
-        def one(self, sql: str, values: Any = (), *, within: float) -> dict[str, Any]:
-            given.append(float(within))
-            now[0] += 1.47
-            return super().one(sql, values, within=within)
+    def query(_session: Session, sql: str, values: Any, within: float, _secret: bool) -> list[dict[str, Any]]:
+        given.append(float(within))
+        now[0] += 1.47
+        return [Server(2).one(sql, values, within=within)]
 
-    monkeypatch.setattr(repoint, "Deadline", lambda within: Deadline(within, lambda: now[0]))
-    repoint.read_threads(Busy(2), within=1.5)  # type: ignore[arg-type]
+    monkeypatch.setattr(sessions, "Deadline", lambda within: Deadline(within, lambda: now[0]))
+    monkeypatch.setattr(Session, "_query", query)
+    repoint.read_threads(Session(None, "s2", "9.7.4"), within=1.5)
     assert given == [1.5, 0.5]

@@ -16,11 +16,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import NAMES, drift
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 
 ANSWERS = Path(__file__).parent / "answers"
 
 
-class RecordedSession:
+class RecordedSession(Batches):
     """A fake session that replays recorded responses, limited to the variables that the query selects."""
 
     def __init__(self, answers: dict[str, Any]) -> None:
@@ -48,6 +49,8 @@ class RecordedSession:
         if isinstance(answer, dict):
             raise StatementFailed("sql_error", "no", errno=answer["errno"])
         return list(answer)
+
+    rows = query
 
     def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Any:
         rows = self.query(sql, values, within=within)

@@ -12,10 +12,11 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import out_of_band_heartbeat, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import beat, term, uuid
 
 
-class RecordingSession:
+class RecordingSession(Batches):
     """A fake session that records writes. A statement containing ``fails`` fails, and may break the connection."""
 
     def __init__(self, fails: str = "", *, usable: bool = True, plugins: str = "source") -> None:

@@ -16,6 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import FAILED, Member, NoAnswer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import observe
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 
 NAMES = ("db1", "db2", "db3")
 NAME = "lossless_ha:ledger"
@@ -46,7 +47,7 @@ class Server:
                 self.freed.notify_all()
 
 
-class Connection:
+class Connection(Batches):
     """The part of a session that ``Locks`` uses."""
 
     def __init__(self, name: str, server: Server) -> None:
