@@ -10,4 +10,5 @@ minor_changes:
 bugfixes:
   - >-
     A semi-sync replica that was unreachable during a failover went on replicating from the old primary. The manager now
-    re-points and registers it.
+    re-points and registers it. If it has applied unacknowledged transactions, its host archives them and clones it;
+    ``server_automatic_clone: false`` leaves that to the playbook ``rejoin``.

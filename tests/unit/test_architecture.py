@@ -130,6 +130,7 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
+    ("plugins/module_utils/rejoin/self_clone.py", "_wait"): "the restart after a clone, or the next attempt",
     ("roles/drill/files/manager_client.py", "wait_for"): "the manager to act",
     ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",
     ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",

@@ -36,6 +36,7 @@ from . import (
 )
 from .address import Vip
 from .hook import HookRunner
+from .missed_failover import MissedFailover
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
 from .restart import Restart
@@ -215,7 +216,7 @@ def run(settings: config.Config) -> None:
     )
     observer.start()
     beater.start()
-    _start_polling_replicas(settings, quorum)
+    _start_polling_peers(settings, quorum, local_state)
     if fencing_state is not None:
         _start_fencing(settings, fencing_state)
     for worker in (routing.hook, routing.replica, routing.self_check):
@@ -302,7 +303,9 @@ def _remove_vip(vip: Vip) -> None:
         log(WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
-def _start_polling_replicas(settings: config.Config, quorum: replica_poller.QuorumState) -> None:
+def _start_polling_peers(
+    settings: config.Config, quorum: replica_poller.QuorumState, local_state: heartbeat.LocalState
+) -> None:
     # A slower answer would be too old to renew the lease.
     within = settings.timing.lease - settings.timing.heartbeat_interval
 
@@ -313,6 +316,7 @@ def _start_polling_replicas(settings: config.Config, quorum: replica_poller.Quor
 
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
     replica_poller.LocalReader(quorum, opener, connect, clock).start()
+    MissedFailover(local_state, opener, connect, clock, functools.partial(log, WARNING)).start()
 
 
 def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState) -> None:

@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
+from ..clone.copy import CloneLogin
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, read_private
 from ..server.session import Login
 from ..server.state import Member
@@ -28,6 +29,7 @@ class Config:
     :param keeper: the account that writes the rejoin result on the primary.
     :param socket: this server's Unix socket, used by the ``root`` account.
     :param password: the password of the replication accounts, each named ``prefix`` plus the server_id.
+    :param clone: the account for an automatic clone; None if that is off.
     """
 
     cluster: str
@@ -44,6 +46,8 @@ class Config:
     archives: str
     records: str
     timeouts: PeerTimeouts
+    clone: Optional[CloneLogin] = None
+    clone_bandwidth: int = 0
 
     @property
     def peers(self) -> tuple[Member, ...]:
@@ -75,6 +79,9 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "record_directory": (str, record.DIRECTORY),
     "patience": (NUMBER, PeerTimeouts.total),
     "settle": (NUMBER, PeerTimeouts.settle),
+    "clone_user": (str, ""),
+    "clone_password": (str, ""),
+    "clone_bandwidth": (int, 0),
 }
 
 
@@ -98,6 +105,7 @@ def parse(text: str, path: str = PATH) -> Config:
             raise document.invalid((key,), f"{key} must not be negative")
     if values["settle"] > values["patience"]:
         raise document.invalid(("settle",), "settle must not be longer than patience")
+    clone = CloneLogin(values["clone_user"], values["clone_password"], values["replication_ca"])
     return Config(
         cluster=values["cluster"],
         name=values["name"],
@@ -113,4 +121,6 @@ def parse(text: str, path: str = PATH) -> Config:
         archives=values["archive_directory"],
         records=values["record_directory"],
         timeouts=PeerTimeouts(float(values["patience"]), float(values["settle"])),
+        clone=clone if clone.user else None,
+        clone_bandwidth=values["clone_bandwidth"],
     )

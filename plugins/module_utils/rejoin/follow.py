@@ -2,11 +2,12 @@
 """The rejoin service: after mysqld starts, resume replication from the primary if that is safe.
 
 The mysqld unit starts it (``ExecStartPost=``) as a separate unit, so it does not delay startup and is retried while the
-peers are unreachable. The cases:
+peers are unreachable. The keeper starts it on a replica that has missed a failover. The cases:
 
 * The server is writable: nothing to do.
 * It is the primary of the newest term: it resumes writes as soon as that is safe (``reopen.py``).
-* It has transactions that the primary lacks: they are archived, and it does not replicate until it is cloned.
+* It has transactions that the primary lacks: they are archived, and it does not replicate until it is cloned. A
+  semi-sync replica is cloned automatically if none was acknowledged to a client (``self_clone.py``).
 * It has such transactions only in its relay logs, and none was acknowledged to a client: they are archived, the relay
   logs are deleted, and it replicates.
 * It has none: it replicates with auto-positioning. It acknowledges only if it is a registered semi-sync replica, which
@@ -37,7 +38,7 @@ from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Membe
 from ..service_log import stdout_log
 from ..service_runner import EXIT_CONFIG, argument_parser
 from ..topology.observe import Members
-from . import config, errant, peers, record, reopen
+from . import config, errant, peers, record, reopen, self_clone
 from .announce import announce, build_row
 from .compare import DIFFERENT as NOT_EQUAL
 from .compare import EQUAL, UNKNOWN, compare
@@ -72,6 +73,8 @@ class RejoinService:
         self._log = log
         self._now = now
         self._host = host
+        self._clone: Optional[self_clone.Attempt] = None
+        """The automatic clone that is due."""
         self._peers = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
         local_login = Login(settings.root, unix_socket=settings.socket)
         self._local = Members([Member(settings.name, "localhost", 0)], local_login, connect_within=STATEMENT_WITHIN)
@@ -105,7 +108,13 @@ class RejoinService:
         if not any(member.server_uuid == state.server_uuid for member in found.term.members):
             self._log("this server is not in the membership record; the playbook lossless.mysql_ha.site adds members")
             return 0
-        if _just_cloned(self._session, state, self._settings.paths.data_directory):
+        just_cloned = _just_cloned(self._session, state, self._settings.paths.data_directory)
+        attempt = self_clone.read(self._settings.records, state.server_uuid)
+        if attempt is not None:
+            outcome = self._cloner(found).resume(attempt, state, just_cloned)
+            if outcome != self_clone.ENDED:
+                return EXIT_AGAIN if outcome == self_clone.UNDER_WAY else 0
+        elif just_cloned:
             self._log("this server was just cloned: the run that cloned it will start replication")
             return 0
         pending = self._pending(state)
@@ -124,6 +133,8 @@ class RejoinService:
             follows = self._rejoin(again)
         finally:
             locks.release()
+        if self._clone is not None:
+            return EXIT_AGAIN if self._cloner(again).start(self._clone) == self_clone.UNDER_WAY else 0
         if not follows:
             return 0
         # Wait without the lock: if the primary has just died, this wait is futile and the failover needs the lock.
@@ -131,6 +142,9 @@ class RejoinService:
         self._log(follows)
         pending = self._pending(state)
         return 0 if pending is None or self._verify(pending, again) else EXIT_AGAIN
+
+    def _cloner(self, found: Replica) -> self_clone.Cloner:
+        return self_clone.Cloner(self._settings, lambda: self._session, self._peers, found, self._log)
 
     def _ask(self, state: ServerState) -> Verdict:
         return peers.ask(self._peers, state.server_uuid, self._settings.timeouts, self._log, own_term=state.term)
@@ -141,7 +155,14 @@ class RejoinService:
         state = read_state(self._session, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
         found = dataclasses.replace(found, primary=primary)
-        extra = errant.find(state, peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN))
+        new_primary = peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN)
+        extra = errant.find(state, new_primary)
+        if extra.gtids and self_clone.is_replicating(state) and not errant.is_registered(state, found):
+            # No transaction may arrive, or move between the logs, while they are archived.
+            repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
+            repoint.stop_applier(self._session, within=STALLED_AFTER)
+            state = read_state(self._session, within=STATEMENT_WITHIN)
+            extra = errant.find(state, new_primary)
         gap = primary.purged - state.received
         if extra.gtids and not self._handle_errant(state, found, extra):
             return ""
@@ -164,15 +185,21 @@ class RejoinService:
         archived = errant.archive(
             extra, self._session, settings.paths, settings.archive_settings(self._host), now=self._now(), apply=True
         )
-        if errant.can_discard(extra, state, found) and not errant.find_acknowledgement_risks(
+        discards = errant.can_discard(extra, state, found)
+        clones = settings.clone is not None and self_clone.is_allowed(state, gtids, found)
+        unacknowledged = (discards or clones) and not errant.find_acknowledgement_risks(
             extra, state, self._peers, found
-        ):
+        )
+        if discards and unacknowledged:
             repoint.discard_relay_logs(self._session, within=STATEMENT_WITHIN)
             self._log(f"discarded {gtids} from the relay logs (never acknowledged to a client); archived in {archived}")
             return True
         self._log(f"not replicating: this server has {gtids}, which the primary lacks; archived in {archived}")
-        if extra.applied:
-            why = "mysqld has committed these transactions; run the playbook lossless.mysql_ha.rejoin to clone it"
+        if unacknowledged:
+            self._clone = self_clone.Attempt(state.server_uuid, str(gtids), archived)
+        if extra.applied or unacknowledged:
+            how = "it is being cloned" if unacknowledged else "run the playbook lossless.mysql_ha.rejoin to clone it"
+            why = f"mysqld has committed these transactions; {how}"
             self._announce(
                 Rejoin(state.server_uuid, found.term.term, TO_BE_CLONED, str(gtids), archived, why), found.primary
             )

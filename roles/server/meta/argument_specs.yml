@@ -211,6 +211,11 @@ argument_specs:
           - Seconds that the pre-start check waits for a failover to become visible, when no other server is primary
             yet. Must exceed the time that a manager needs to detect a crash and promote a replica.
         type: float
+      server_automatic_clone:
+        description:
+          - Whether a semi-sync replica that has applied unacknowledged transactions of an old primary archives them and is
+            cloned without an operator. The clone account's password is then stored on the database hosts.
+        type: bool
       server_archive_directory:
         description:
           - The directory of the rejoin archives, where this server's unacknowledged transactions are saved before

@@ -20,6 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     follow,
     peers,
     record,
+    self_clone,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.plan import NewPrimary
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import (
@@ -121,6 +122,7 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
     for name in ("wait_connected", "wait_executed"):
         monkeypatch.setattr(follow.repoint, name, lambda *_args, **_kwargs: None)
     monkeypatch.setattr(follow.repoint, "stop_receiver", lambda *_args, **_kwargs: scene.log.append("stop receiver"))
+    monkeypatch.setattr(follow.repoint, "stop_applier", lambda *_args, **_kwargs: scene.log.append("stop applier"))
     monkeypatch.setattr(follow.repoint, "repoint", repoint)
     monkeypatch.setattr(
         follow,
@@ -240,6 +242,8 @@ def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discard
     assert scene.service.run() == 0
     assert scene.log == [
         "lock",
+        "stop receiver",
+        "stop applier",
         "archive relay logs",
         "discard",
         ("repoint", "db2", "lossless_repl_1", False),
@@ -255,7 +259,7 @@ def test_relay_logs_that_may_matter_are_archived_and_kept(scene: Any, doubt: str
     if doubt == "binlogs purged":
         scene.there = dataclasses.replace(scene.there, purged=gtids("2:1"))
     assert scene.service.run() == 0
-    assert scene.log == ["lock", "archive relay logs", "release"]
+    assert scene.log == ["lock", "stop receiver", "stop applier", "archive relay logs", "release"]
 
 
 def test_gtids_from_the_primary_are_not_errant(scene: Any) -> None:
@@ -322,3 +326,23 @@ def test_connection_to_the_primary_is_awaited_without_the_lock(scene: Any, monke
     with pytest.raises(HaError):
         scene.service.run()
     assert scene.log[-2:] == ["release", "waits"]
+
+
+@pytest.mark.parametrize(
+    "hindrance", ["", "unproven promotion", "its own transaction", "read replica", "out of service", "turned off"]
+)
+def test_replica_that_applied_unacknowledged_transactions_is_cloned(
+    scene: Any, config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch, hindrance: str
+) -> None:
+    entry = registered(1, acknowledges=False, read_replica=hindrance == "read replica")
+    entry = dataclasses.replace(entry, out="maintenance" if hindrance == "out of service" else "")
+    row = dataclasses.replace(AFTER_FAILOVER, members=(entry, *AFTER_FAILOVER.members[1:]))
+    row = dataclasses.replace(row, proof="unproven" if hindrance == "unproven promotion" else "proven")
+    scene.found = [Replica(row, scene.there)]
+    scene.own = bare(1, executed=gtids("1:1-101" if hindrance == "its own transaction" else "1:1-100,3:1"), term=row)
+    started = []
+    monkeypatch.setattr(self_clone.Cloner, "start", lambda _self, it: started.append(it) or self_clone.UNDER_WAY)
+    loaded = config.parse(json.dumps({**config_values, "clone_user": "" if hindrance == "turned off" else "c"}))
+    code = follow.RejoinService(loaded, scene.lines.append, now=lambda: 1.0, host="db1").run()
+    expected = [] if hindrance else [self_clone.Attempt(uuid(1), str(gtids("3:1")), "/archive/made")]
+    assert (code, started) == (0 if hindrance else follow.EXIT_AGAIN, expected)

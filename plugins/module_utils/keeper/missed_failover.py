@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Start the rejoin service on a semi-sync replica that has missed a failover.
+
+Such a replica was cut off while mysqld kept running, so nothing else starts that service. It may hold unacknowledged
+transactions of the old primary, and only its own host can archive those.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+from typing import Callable, Iterable, Optional, Sequence
+
+from ..errors import HaError
+from ..server import schema
+from ..server.pool import in_parallel
+from ..server.session import Session
+from ..server.state import ON, Member, TermRow
+from .heartbeat import Clock, LocalState, Open, Worker
+from .replica import QUERY_TIMEOUT, RECONNECT_GRACE, Sample, read_sample
+from .restart import systemctl
+
+UNIT = "lossless-mysql-ha-rejoin.service"
+POLL_EVERY = 2.0
+
+
+def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optional[TermRow]:
+    """Return the newest of the peers' membership records, if it shows a failover that left this replica behind. Pure.
+
+    A stopped applier means that an operator has stopped replication.
+    """
+    newest = max(others, key=lambda row: (row.term, row.revision), default=None)
+    if newest is None or newest.term <= own.term or not local.read_only or local.applier != ON:
+        return None
+    was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
+    return newest if was_registered and newest.primary_uuid not in (local.source_uuid, local.server_uuid) else None
+
+
+def _read_term(session: Session) -> Optional[TermRow]:
+    row = session.one(schema.SELECT_TERM, within=QUERY_TIMEOUT)
+    return schema.term_from_row(row) if row else None
+
+
+class MissedFailover(Worker):
+    """Queries the peers while the local server applies no heartbeat. Starts the service once for each term."""
+
+    def __init__(
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        connect: Callable[[Member], Session],
+        clock: Clock,
+        log: Callable[[str], None],
+        run: Callable[[Sequence[str]], Optional[str]] = systemctl,
+    ) -> None:
+        super().__init__("missed-failover", open_session, clock)
+        self._local_state = local_state
+        self._connect = connect
+        self._log = log
+        self._run = run
+        self._heartbeat: tuple[str, int] = ("", -1)
+        self._heartbeat_seen_at = 0.0
+        self._handled = 0
+
+    def run(self) -> None:
+        while not self._local_state.wait_for_stop(POLL_EVERY):
+            # The observer polls the same server and reports the error.
+            with contextlib.suppress(HaError):
+                self.check()
+
+    def check(self) -> None:
+        local, now = read_sample(self.session()), self._clock()
+        if (local.primary_uuid, local.sequence) != self._heartbeat:
+            self._heartbeat, self._heartbeat_seen_at = (local.primary_uuid, local.sequence), now
+        if now - self._heartbeat_seen_at < RECONNECT_GRACE or local.applier != ON:
+            return
+        own = _read_term(self.session())
+        if own is None:
+            return
+        peers = {m.name: functools.partial(self._ask, m) for m in own.members if m.server_uuid != local.server_uuid}
+        answers = in_parallel(peers, within=2 * QUERY_TIMEOUT).values()
+        missed = missed_term(local, own, (each for each in answers if isinstance(each, TermRow)))
+        if missed is not None and missed.term != self._handled:
+            self._log(f"this replica missed the failover to term {missed.term}: starting {UNIT}")
+            if self._run(("start", "--no-block", UNIT)) is not None:
+                self._handled = missed.term
+
+    def _ask(self, peer: Member) -> Optional[TermRow]:
+        with contextlib.closing(self._connect(peer)) as session:
+            return _read_term(session)
