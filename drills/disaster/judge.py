@@ -204,14 +204,17 @@ def accounts(before: Collection[str], after: Mapping[str, Collection[str]]) -> C
     return check("accounts", wrong, "no new account", seen=bool(before and after))
 
 
-def manager_problems(status: Mapping[str, Any], primary_uuid: str) -> list[str]:
-    """Return why a cluster's entry in ``mysql-ha status`` is not ready for an automatic failover."""
+def manager_problems(status: Mapping[str, Any], primary_uuid: str, members: int = 3) -> list[str]:
+    """Return why a cluster's entry in ``mysql-ha status`` is not ready for an automatic failover.
+
+    With two members none is possible, and the manager must say so.
+    """
     failover = status.get("failover") or {}
     wrong = [f"{status['verdict']}: {'; '.join(status['reasons'])}"] if status["verdict"] != "healthy" else []
     wrong += [f"it sees the primary {status['primary_uuid']}"] if status["primary_uuid"] != primary_uuid else []
     wrong += ["it is paused"] if status["paused"] else []
-    if not failover.get("possible") or failover.get("held_by"):
-        wrong.append(f"no automatic failover: {failover}")
+    if bool(failover.get("possible")) != (members > 2) or failover.get("held_by"):
+        wrong.append(f"automatic failover with {members} members: {failover}")
     return wrong
 
 

@@ -63,6 +63,7 @@ def twice(stage: Stage) -> Iterator[Check]:
         yield attempt("readded", lambda: _add_again(stage, lost))
         yield attempt("identities", lambda: judge.identities(second.values(), servers.uuids()))
         yield stage.has_rows("readded", load, kept)
+        yield stage.is_monitored(servers)
 
     whole_first, whole_second = judge.history(first.values()), trunk | judge.history(second.values())
     yield stage.copy_has_rows("discarded", load, whole_first, mysql_ha_restore_timeline=timelines[0])

@@ -178,7 +178,7 @@ class Stage:
             "accounts", lambda: judge.accounts(self._accounts, {name: self.accounts(name) for name in servers.names})
         )
         if isinstance(self.cluster, Cluster):
-            yield settled("manager", lambda: self._manager_problems(servers), "healthy, and a failover is possible")
+            yield self.is_monitored(servers)
         yield self.archives(servers)
 
     def archives(self, servers: Servers) -> Check:
@@ -194,5 +194,9 @@ class Stage:
             raise AssertionError("an InnoDB Cluster has no manager")
         return Manager(self.cluster, by="drills")
 
-    def _manager_problems(self, servers: Servers) -> list[str]:
-        return judge.manager_problems(self.manager().status(), servers.uuids()[servers.primary()])
+    def is_monitored(self, servers: Servers) -> Check:
+        def problems() -> list[str]:
+            primary = servers.uuids()[servers.primary()]
+            return judge.manager_problems(self.manager().status(), primary, len(servers.names))
+
+        return settled("manager", problems, f"healthy, with {len(servers.names)} members")
