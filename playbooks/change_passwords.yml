@@ -22,6 +22,9 @@
 
 - name: Apply the new passwords to the servers, replication and the keepers
   ansible.builtin.import_playbook: site.yml
+  vars:
+    # A host that was left out could not log in once the old passwords are discarded.
+    site_needs_all_hosts: true
 
 - name: Apply the new passwords to the manager, the consistency checks and the backups, where installed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"

@@ -1,12 +1,37 @@
 ---
 # Deploys a lossless semi-sync cluster with automatic failover, starting from empty hosts. Safe to run again: it changes
-# only what differs.
+# only what differs. Once the cluster is deployed, it leaves out hosts that are unreachable.
 - name: Load the inventory variables
   hosts: all
   gather_facts: false
 
+- name: Find the hosts that are reachable
+  hosts: >-
+    {{ query('lossless.mysql_ha.hosts', 'database', 'control', skippable=true)
+    + query('lossless.mysql_ha.hosts', 'application', 'manager', 'haproxy', optional=true, stand_in=false, skippable=true) }}
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Leave out the unreachable hosts
+      ansible.builtin.include_tasks: tasks/find_unreachable.yml
+
+    - name: Check that the run can do without them
+      ansible.builtin.assert:
+        that: site_is_deployed and not site_needs_all_hosts | default(false)
+        fail_msg: >-
+          Cannot reach {{ groups.lossless_unreachable | join(', ') }}, and
+          {{ 'this playbook' if site_is_deployed else 'a first deployment' }} needs every host. Nothing was changed.
+          {{ hostvars[groups.lossless_unreachable | first].find_unreachable_probe.msg | default('') }}
+        quiet: true
+      vars:
+        site_is_deployed: >-
+          {{ ansible_play_hosts | map('extract', hostvars, 'find_unreachable_probe') | selectattr('stat', 'defined')
+             | selectattr('stat.exists') | list | length > 0 }}
+      run_once: true
+      when: groups.lossless_unreachable is defined
+
 - name: Check the HAProxy hosts
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true, reachable=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -17,7 +42,7 @@
         tasks_from: check
 
 - name: Deploy the MySQL servers
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -38,8 +63,8 @@
 
 - name: Install the CA certificate on the hosts that connect to the servers
   hosts: >-
-    {{ query('lossless.mysql_ha.hosts', 'control', skippable=true)
-    + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true) }}
+    {{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true)
+    + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true, reachable=true) }}
   gather_facts: false
   become: true
   pre_tasks:
@@ -52,7 +77,7 @@
         tasks_from: ca_client
 
 - name: Configure lossless replication
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true) }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
@@ -64,7 +89,7 @@
 
 # An account change is written to the binlog only while semi-sync replicas can acknowledge it, as they now can.
 - name: Replicate the pending account changes
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -81,7 +106,7 @@
         | selectattr('pending', 'defined') | selectattr('pending') | list | length > 0
 
 - name: Deploy the keepers, which hold the lease, the write port and the VIPs
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -92,7 +117,7 @@
     - role: lossless.mysql_ha.vip
 
 - name: Deploy the manager, where the inventory has hosts for it
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, stand_in=false, skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, stand_in=false, skippable=true, reachable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -104,7 +129,7 @@
       manager_forget_clusters: false
 
 - name: Deploy HAProxy, where the inventory has hosts for it
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true, reachable=true) }}"
   gather_facts: false
   become: true
   pre_tasks:
@@ -114,7 +139,7 @@
     - role: lossless.mysql_ha.haproxy
 
 - name: Report the result
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true) }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
@@ -130,3 +155,11 @@
       vars:
         status_name: site
         status_title: Deployment
+
+    - name: Name the hosts that were left out
+      ansible.builtin.debug:
+        msg: >-
+          WARNING: {{ groups.lossless_unreachable | join(', ') }} could not be reached, and keep their old configuration. Run
+          this playbook again when they are back.
+      run_once: true
+      when: groups.lossless_unreachable is defined

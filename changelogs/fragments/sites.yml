@@ -7,6 +7,8 @@ minor_changes:
     Among servers of equal priority, failover and switchover prefer the primary's city. With the manager's setting
     ``other_city: approve``, only an operator fails over to another city.
   - Failover and switchover need fewer round trips, and the manager's failover does not wait for a second lost member.
+  - The playbook ``continue_alone`` resumes writes in one of two cities, on a named operator's decision.
+  - On a deployed cluster, ``site`` leaves out unreachable hosts and names them, instead of stopping at the first.
 bugfixes:
   - >-
     A semi-sync replica that was unreachable during a failover went on replicating from the old primary. The manager now

@@ -14,12 +14,19 @@
         primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_primary') }}"
         accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
         lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
+        city: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_continue_in') }}"
+        decided_by: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_decided_by') }}"
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
         # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"
         replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
         journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
       register: mysql_ha_failover
+
+    - name: Show the notes
+      ansible.builtin.debug:
+        msg: "{{ mysql_ha_failover.notes }}"
+      when: mysql_ha_failover.notes | length > 0
 
   always:
     # A failure here does not change the outcome of the failover.
@@ -36,8 +43,8 @@
       ansible.builtin.include_tasks: artifact.yml
       when: mysql_ha_topology.summary is defined
       vars:
-        artifact_name: "{{ {'planned': 'switchover', 'emergency': 'failover'}[failover_mode] }}"
-        artifact_title: "{{ {'planned': 'Planned switchover', 'emergency': 'Emergency failover'}[failover_mode] }}"
+        artifact_name: "{{ {'planned': 'switchover', 'emergency': 'failover', 'continue_alone': 'continue_alone'}[failover_mode] }}"
+        artifact_title: "{{ {'planned': 'Planned switchover', 'emergency': 'Emergency failover', 'continue_alone': 'One city alone'}[failover_mode] }}"
         artifact_good: "{{ mysql_ha_failover is succeeded }}"
         artifact: >-
           {{ {'kind': 'failover', 'at': mysql_ha_topology.observed_at,

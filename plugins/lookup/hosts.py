@@ -39,6 +39,10 @@ options:
     description: Whether C(--limit) may leave the play without hosts.
     type: bool
     default: false
+  reachable:
+    description: Whether to leave out the hosts that this run has found unreachable (group C(lossless_unreachable)).
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -120,7 +124,8 @@ class LookupModule(LookupBase):
             raise AnsibleLookupError(
                 f"--limit {limit} excludes {', '.join(found)}, where this play must run. Nothing was done."
             )
-        return found
+        unreachable = variables["groups"].get("lossless_unreachable", ()) if self.get_option("reachable") else ()
+        return [host for host in found if host not in unreachable]
 
     def _configured_pattern(self, variable: str, variables: Mapping[str, Any], sampled_hosts: list[str]) -> str:
         """Return the host pattern set for this run, or else in the inventory; empty if it is not set."""

@@ -18,8 +18,12 @@ description:
   - >-
     V(emergency) is a failover from a primary that is down or isolated by a network partition. It stops the receivers
     of enough registered semi-sync replicas that the old primary cannot acknowledge more commits and no acknowledged
-    transaction can be missing. It then elects the replica that received the most, waits until it has applied its relay
-    log, proves zero loss (RPO 0), and promotes it.
+    transaction can be missing. It then elects a replica, lets it fetch and apply everything that any of them
+    received, proves zero loss (RPO 0), and promotes it.
+  - >-
+    V(continue_alone) resumes writes in one of two cities, and lowers k to the number of its replicas. If the primary is
+    elsewhere, it is an emergency failover into that city. The operator must first make sure that no other city takes
+    writes.
   - If the proof is incomplete, nothing is promoted and all reasons are listed. An operator can override this with
     O(accept_data_loss).
   - Runs once, on a control host, and connects to the members over the MySQL protocol. It needs no SSH access to them.
@@ -38,7 +42,17 @@ options:
         other's situation.
     type: str
     required: true
-    choices: [planned, emergency]
+    choices: [planned, emergency, continue_alone]
+  city:
+    description:
+      - With O(mode=continue_alone), the city in which writes resume.
+    type: str
+    default: ''
+  decided_by:
+    description:
+      - With O(mode=continue_alone), the operator's name, for the failover journal and the membership record.
+    type: str
+    default: ''
   accept_data_loss:
     description:
       - The name of the operator who accepts a promotion without a zero-loss proof. The name is recorded, and the
@@ -227,6 +241,7 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import alone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
@@ -240,6 +255,7 @@ REQUEST_OPTIONS = (
     "stall_timeout",
     "deadline",
     "lock_wait",
+    "decided_by",
 )
 
 SPEC = dict(
@@ -247,7 +263,9 @@ SPEC = dict(
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
     primary={"type": "str", "default": "auto"},
-    mode={"type": "str", "required": True, "choices": ["planned", "emergency"]},
+    mode={"type": "str", "required": True, "choices": ["planned", "emergency", "continue_alone"]},
+    city={"type": "str", "default": ""},
+    decided_by={"type": "str", "default": ""},
     accept_data_loss={"type": "str", "default": ""},
     lower_k={"type": "str", "choices": ["never", "to_remaining"], "default": "never"},
     block_budget={"type": "float", "default": 2.0},
@@ -261,21 +279,28 @@ SPEC = dict(
 
 def work(params, check_mode, warn):
     """Run one failover or switchover; see ``failover/run.py``."""
-    report = fail_over(
-        glue.members(params),
-        glue.login(params),
-        ReplicationLogin(
-            params["replication_user_prefix"],
-            params["replication_password"] or "",
-            params["replication_ca"],
-            heartbeat_period=params["heartbeat_period"],
-        ),
-        Request(**{option: params[option] for option in REQUEST_OPTIONS}),
-        cluster=params["cluster"],
-        journal_directory=params["journal_directory"],
-        acknowledgement=params["acknowledgement"],
-        check_only=check_mode,
+    members, login = glue.members(params), glue.login(params)
+    replication = ReplicationLogin(
+        params["replication_user_prefix"],
+        params["replication_password"] or "",
+        params["replication_ca"],
+        heartbeat_period=params["heartbeat_period"],
     )
+    request = Request(**{option: params[option] for option in REQUEST_OPTIONS})
+    if request.mode == alone.MODE:
+        target = alone.Target(params["cluster"], members, login, replication, params["journal_directory"])
+        report = alone.continue_in(params["city"], request, target, check_only=check_mode)
+    else:
+        report = fail_over(
+            members,
+            login,
+            replication,
+            request,
+            cluster=params["cluster"],
+            journal_directory=params["journal_directory"],
+            acknowledgement=params["acknowledgement"],
+            check_only=check_mode,
+        )
     return glue.Outcome(
         report.changed,
         report.as_result(),

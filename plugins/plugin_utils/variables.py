@@ -139,6 +139,8 @@ VARIABLES: Mapping[str, Variable] = {
     # for one run
     "mysql_ha_primary": Variable(values.text, "auto"),
     "mysql_ha_accept_data_loss": Variable(values.operator_name),
+    "mysql_ha_continue_in": Variable(values.text),
+    "mysql_ha_decided_by": Variable(values.operator_name),
     "mysql_ha_lower_k": Variable(values.one_of("never", "to_remaining"), "never"),
     "mysql_ha_expendable": Variable(values.names(), []),
     "mysql_ha_returning": Variable(values.text),

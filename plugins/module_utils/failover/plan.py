@@ -42,6 +42,7 @@ class Request:
       receive from it.
     * ``stay_in_city``: elect only a server in the old primary's city.
     * ``unreachable``: members that the manager has just failed to reach, and that are not waited for.
+    * ``decided_by``: the operator who decided to continue in one city (``alone.py``).
     """
 
     mode: str
@@ -57,6 +58,7 @@ class Request:
     cut: bool = False
     stay_in_city: bool = False
     unreachable: tuple[str, ...] = ()
+    decided_by: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -651,6 +653,7 @@ def next_term(
             )
         notes.append(f"k lowered from {k} to {n} by policy lower_k={TO_REMAINING}")
         k = n
+    decided = f", decided by {request.decided_by}" if request.decided_by else ""
     row = TermRow(
         revision=start.term.revision + 1,
         term=start.term.term + 1,
@@ -662,7 +665,7 @@ def next_term(
         no_tx_base=0,  # the executor fills in the server's counter when it enables semi-sync
         proof=proof,
         run_id=run_id,
-        reason=f"{start.mode}: {start.old_primary} to {elected}",
+        reason=f"{start.mode}: {start.old_primary} to {elected}{decided}"[:255],
         inherited=str(inherited),
     )
     return NextTerm(row, tuple(notes))

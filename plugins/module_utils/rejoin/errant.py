@@ -8,11 +8,12 @@ if it has applied none of them, deleting the relay logs is enough.
 from __future__ import annotations
 
 import dataclasses
+from typing import Optional
 
 from ..gtid import GtidSet
 from ..refusal import Reason
 from ..server.session import Session
-from ..server.state import ServerState
+from ..server.state import ServerState, TermRow
 from ..topology.lineage import abandoned
 from ..topology.observe import Members
 from . import peers
@@ -67,8 +68,26 @@ def find_acknowledgement_risks(errant: Errant, state: ServerState, pool: Members
     reasons: list[Reason] = []
     for origin in sorted(errant.gtids.uuids):
         new_primary = peers.successor(pool, found, origin, within=STATEMENT_WITHIN, since=since)
+        reasons += _continued_alone(state.term, new_primary)
         reasons += [reason for reason in acknowledgement_risks(new_primary) if reason not in reasons]
     return tuple(reasons)
+
+
+def _continued_alone(own: Optional[TermRow], new_primary: NewPrimary) -> list[Reason]:
+    """Detect that the old primary lowered k without the new primary's knowledge, which voids the proof. Pure."""
+    before = new_primary.before
+    if own is None or before is None or own.primary_uuid != before.primary_uuid:
+        return []
+    if own.revision <= before.revision or own.k >= before.k:
+        return []
+    return [
+        Reason(
+            "semi_sync_degraded",
+            f"the old primary lowered k, and {new_primary.name} never learned of it: {own.reason}",
+            {"k": own.k, "revision": own.revision},
+            "Review the archived transactions first: clients may have received OK for them.",
+        )
+    ]
 
 
 def archive(

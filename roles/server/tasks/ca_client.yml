@@ -13,7 +13,7 @@
     src: "{{ __server_ca_directory }}/ca.pem"
   delegate_to: "{{ server_tls_ca_host }}"
   register: __server_ca_pem
-  when: server_tls_ca_cert == ''
+  when: server_tls_ca_cert == '' and not __server_ca_is_down
 
 - name: CA client | Install the CA certificate
   ansible.builtin.copy:
@@ -25,3 +25,4 @@
     owner: root
     group: root
     mode: "0644"
+  when: server_tls_ca_cert != '' or not __server_ca_is_down

@@ -12,6 +12,7 @@ __server_is_included: "{{ __server_include_file != '' or '--create_admin_listene
 __server_installation_options: '--(basedir|plugin[-_]dir|lc[-_]messages[-_]dir|character[-_]sets[-_]dir)='
 __server_library: /usr/lib/lossless-mysql-ha
 __server_package: ansible_collections.lossless.mysql_ha.plugins.module_utils
+__server_ca_is_down: "{{ server_tls_ca_host in groups.lossless_unreachable | default([]) }}"
 __server_rejoin_config: /etc/lossless-mysql-ha/rejoin.json
 __server_rejoin_unit: lossless-mysql-ha-rejoin
 # mysqld drops an extension: with mysql-bin.log the index is mysql-bin.index.

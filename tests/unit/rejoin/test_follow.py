@@ -346,3 +346,11 @@ def test_replica_that_applied_unacknowledged_transactions_is_cloned(
     code = follow.RejoinService(loaded, scene.lines.append, now=lambda: 1.0, host="db1").run()
     expected = [] if hindrance else [self_clone.Attempt(uuid(1), str(gtids("3:1")), "/archive/made")]
     assert (code, started) == (0 if hindrance else follow.EXIT_AGAIN, expected)
+
+
+def test_transactions_of_a_primary_that_continued_alone_are_never_discarded(scene: Any) -> None:
+    known = term(3, 1, primary=3)
+    received(scene, "3:1")
+    scene.own = dataclasses.replace(scene.own, term=dataclasses.replace(known, revision=known.revision + 1, k=0))
+    assert scene.service.run() == 0
+    assert "discard" not in scene.log and "archive relay logs" in scene.log

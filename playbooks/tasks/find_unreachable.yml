@@ -1,0 +1,23 @@
+---
+# Puts the play's unreachable hosts into the group lossless_unreachable, which the lookup hosts can leave out.
+- name: Connect to the host
+  ansible.builtin.stat:
+    path: /etc/lossless-mysql-ha/rejoin.json
+    get_checksum: false
+  ignore_unreachable: true
+  register: find_unreachable_probe
+
+- name: Record an unreachable host
+  ansible.builtin.group_by:
+    key: lossless_unreachable
+  changed_when: false
+  when: find_unreachable_probe.unreachable | default(false)
+
+- name: Check that a control host is reachable
+  ansible.builtin.assert:
+    that: query('lossless.mysql_ha.hosts', 'control', reachable=true, skippable=true) | length > 0
+    fail_msg: >-
+      Cannot reach a control host ({{ query('lossless.mysql_ha.hosts', 'control', skippable=true) | join(', ') }}). Nothing was
+      changed. Add a reachable application or manager host to the control hosts, after the present ones: the first has the CA.
+    quiet: true
+  run_once: true
