@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from harness.errors import HarnessError
-from harness.paths import CHECKOUT
+from lab.config import CHECKOUT
 
 _LIBRARY = "plugins/module_utils"
 
