@@ -17,6 +17,7 @@ from typing import Iterable, Optional
 from ..errors import defect
 from ..refusal import Reason, Refusal
 from ..server.state import Member, ServerState, TermRow
+from ..topology import lineage
 from . import refusals, steps
 from .plan import Decision, Planner, Settled
 from .situation import DesiredState, Situation, find_primary
@@ -76,13 +77,16 @@ def _half_open(own: ServerState, term: TermRow) -> bool:
 def _traces_of_a_promotion(situation: Situation, own: ServerState) -> str:
     """Describe transactions that originated on another member and reached a second one: evidence of a promotion.
 
-    Read replicas are no evidence: they are re-pointed last, and one may be ahead since an earlier failover.
+    Read replicas are no evidence: they are re-pointed last, and one may be ahead since an earlier failover. Neither is
+    what a member kept from an old primary because it missed an earlier failover.
     """
     read_replicas = {member.server_uuid for member in situation.term.read_replicas} if situation.term else set()
     uuids = {state.server_uuid for state in situation.observation.states.values()}
     uuids |= {member.server_uuid for member in situation.term.members} if situation.term else set()
+    promotions = situation.facts_of(own.name).promotions
     for state in situation.observation.states.values():
-        foreign = (state.received - own.executed).of(uuids - {own.server_uuid, state.server_uuid})
+        lacking = state.received - own.executed - lineage.abandoned(state.received, own.executed, promotions)
+        foreign = lacking.of(uuids - {own.server_uuid, state.server_uuid})
         if foreign and state.server_uuid not in read_replicas:
             return f"{state.name} has {foreign}, which {own.name} lacks"
     return ""
