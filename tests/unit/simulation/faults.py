@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Injects a scenario's faults into a deployment, and ends them."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+
+from .deployment import Deployment
+from .mysqld import HUNG, RUNNING
+from .operator_runs import Operator
+from .scenario import PRIMARY, ROLES, Fault, is_valid
+
+End = Callable[[], None]
+LAG = 1.2
+"""Seconds by which a slow receiver or applier is behind."""
+_POLL = 0.25
+
+
+class Faults:
+    """Each kind of fault is a method, which returns the function that ends it, if there is anything to end."""
+
+    def __init__(self, deployment: Deployment, operator: Operator) -> None:
+        self._deployment = deployment
+        self._operator = operator
+        self._world = deployment.world
+        self._clock = deployment.world.scheduler
+        self._pending = list(deployment.scenario.faults)
+        self._lasting = 0
+        self._changes = 0
+
+    def run(self) -> None:
+        """Inject all faults, and return when the last one has ended."""
+        self._world.after_change = self._count_change
+        self._schedule()
+        while self._pending or self._lasting:
+            self._clock.sleep(_POLL)
+
+    def _schedule(self) -> None:
+        self._changes, left = 0, len(self._pending)
+
+        def strike_unless_done() -> None:
+            if len(self._pending) == left:
+                self._strike()
+
+        if self._pending:
+            self._clock.at(self._clock.now + self._pending[0].after, strike_unless_done)
+
+    def _count_change(self) -> None:
+        self._changes += 1
+        if self._pending and self._changes == self._pending[0].at_change:
+            self._strike()
+
+    def _strike(self) -> None:
+        fault = self._pending.pop(0)
+        if fault.target == PRIMARY:
+            fault = dataclasses.replace(fault, target=self._world.safety.primary.name)
+        what = " ".join(part for part in (fault.kind, fault.target, fault.value) if part)
+        self._world.note("FAULT", what)
+        self._world.write_unevenly()
+        end = getattr(self, fault.kind)(fault)
+
+        def finish() -> None:
+            self._world.note("FAULT", f"end of {what}")
+            self._lasting -= 1
+            end()
+
+        if end is not None:
+            self._lasting += 1
+            self._clock.at(self._clock.now + fault.lasts, finish)
+        self._schedule()
+
+    # --- servers and hosts --------------------------------------------------------------------------------------------
+    def crash(self, fault: Fault) -> End:
+        host = self._deployment.databases[fault.target]
+        host.stop()
+        self._reset_connections(fault.target)
+        return host.start
+
+    def restart(self, fault: Fault) -> None:
+        self._deployment.databases[fault.target].restart()
+        self._reset_connections(fault.target)
+
+    def _reset_connections(self, name: str) -> None:
+        self._world.replicate()
+        for control in self._deployment.controls.values():
+            control.connection_reset(name)
+
+    def hang(self, fault: Fault) -> End:
+        server = self._world.servers[fault.target]
+        if server.status == RUNNING:
+            server.status = HUNG
+
+        def resume() -> None:
+            if server.status == HUNG:
+                server.status = RUNNING
+
+        return resume
+
+    def power_off(self, fault: Fault) -> End:
+        network, deployment = self._world.network, self._deployment
+        names = [name for name in network.around(fault.target, fault.value) if name not in network.off]
+        network.off.update(names)
+        for name in names:
+            if name in deployment.databases:
+                deployment.databases[name].power_off()
+            else:
+                deployment.controls[name].stop()
+        if self._operator.busy and self._operator.process.host in names:
+            self._operator.kill()
+
+        def power_on() -> None:
+            network.off.difference_update(names)
+            for name in names:
+                {**deployment.databases, **deployment.controls}[name].start()
+
+        return power_on
+
+    def slow_receiver(self, fault: Fault) -> End:
+        return self._slow(fault, "receive_lag")
+
+    def slow_applier(self, fault: Fault) -> End:
+        return self._slow(fault, "apply_lag")
+
+    def _slow(self, fault: Fault, lag: str) -> End:
+        """Slow down a replica or, if the primary is named, all of them by different amounts."""
+        servers = self._world.servers
+        slowed = list(servers.values()) if servers[fault.target].channel is None else [servers[fault.target]]
+        for server in slowed:
+            setattr(server, lag, LAG * self._world.chance.choice((0.3, 1, 3)))
+
+        def recover() -> None:
+            for server in slowed:
+                setattr(server, lag, 0.0)
+
+        return recover
+
+    # --- the network --------------------------------------------------------------------------------------------------
+    def isolate(self, fault: Fault) -> End:
+        inside = self._world.network.around(fault.target, fault.value)
+        return self._partition(inside, [name for name in self._world.network.places if name not in inside])
+
+    def cut_link(self, fault: Fault) -> End:
+        return self._partition([fault.target], [fault.value])
+
+    def cut_replication(self, fault: Fault) -> End:
+        return self._partition([fault.target], list(self._world.servers))
+
+    def _partition(self, one: list[str], other: list[str]) -> End:
+        partition = self._world.network.partition(one, other)
+        return lambda: self._world.network.heal(partition)
+
+    # --- runs ---------------------------------------------------------------------------------------------------------
+    def kill_runs(self, fault: Fault) -> End:
+        """Kill the operator's run, and the named manager or all of them."""
+        controls = [each for each in self._deployment.controls.values() if fault.value in ("", each.name)]
+        self._operator.kill()
+        for control in controls:
+            control.stop()
+
+        def start() -> None:
+            for control in controls:
+                control.start()
+
+        return start
+
+    def switch_over(self, fault: Fault) -> None:
+        self._operator.switch_over(fault.target)
+
+    def take_out(self, fault: Fault) -> None:
+        self._operator.operate(TAKE_OUT, fault.target)
+
+    def bring_back(self, fault: Fault) -> None:
+        out = [m.name for m in self._world.safety.primary.data.term.members if m.out]
+        self._operator.operate(BRING_BACK, out[0] if out else fault.target)
+
+    # --- the inventory ------------------------------------------------------------------------------------------------
+    def change_role(self, fault: Fault) -> None:
+        members = self._operator.members
+        self._deploy([dataclasses.replace(m, **ROLES[fault.value]) if m.name == fault.target else m for m in members])
+
+    def change_k(self, fault: Fault) -> None:
+        self._deploy(list(self._operator.members), int(fault.value))
+
+    def add_member(self, fault: Fault) -> None:
+        members, scenario = self._operator.members, self._deployment.scenario
+        absent = [m for m in (*scenario.members, *scenario.spares) if m.name not in {each.name for each in members}]
+        self._deploy([*members, *absent[:1]])
+
+    def remove_member(self, fault: Fault) -> None:
+        self._deploy([m for m in self._operator.members if m.name != fault.target])
+
+    def _deploy(self, members: list[Member], k: int = 0) -> None:
+        if is_valid(tuple(members), k or self._operator.k):
+            self._operator.change_inventory(tuple(members), k or self._operator.k)

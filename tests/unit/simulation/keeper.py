@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The keeper of one host. Its decisions are the product's; its loop and its queries are simulated."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence_plan, lease, lease_quorum
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import Restart
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, OutOfBandHeartbeat, TermRow
+
+from .mysqld import DOWN, RUNNING, Server, Transaction
+from .world import World
+
+TIMING = lease.Timing()
+_POLL_PEERS_EVERY = 1.0
+
+
+class Keeper:
+    """``holds``: it has the VIP or an open write port. ``restart_mysqld`` is ``systemctl restart``."""
+
+    def __init__(self, world: World, server: Server, restart_mysqld: Callable[[], None]) -> None:
+        self._world = world
+        self._server = server
+        self._restart_mysqld = restart_mysqld
+        self._restart = Restart("mysql", self._note, self._systemctl)
+        self.holds = False
+        self._seen: lease.LocalStatus | None = None
+        self._beat: lease.Beat | None = None
+        self._pending: tuple[Transaction, lease.Beat, int] | None = None
+        self._confirmation: lease_quorum.Confirmation | None = None
+        self._answers: dict[str, lease_quorum.Answer] = {}
+        self._tenure: fence_plan.Tenure | None = None
+        self._reports: dict[str, fence_plan.PeerReport] = {}
+        self._sent_at = self._polled_at = 0.0
+
+    def tick(self) -> None:
+        server = self._server
+        if server.read_only and not server.offline and not self.holds:
+            self._tenure = None
+            return
+        self._observe()
+        self._write_heartbeat()
+        if server.status == RUNNING and lease.should_poll_replicas(self._facts(), TIMING):
+            self._poll_replicas(server.data.term)
+        facts = self._facts()
+        decision = lease.decide(facts, lease.AddressState(self.holds), TIMING, probe_first=False)
+        if decision.action in (lease.TAKE, lease.RELEASE):
+            self.holds = decision.action == lease.TAKE
+            self._note("has the lease" if self.holds else f"releases the lease: {decision.code}")
+        if self.holds:
+            self._world.safety.check_lease(server)
+        self._fence(facts)
+
+    def _note(self, text: str) -> None:
+        self._world.note(f"keeper {self._server.name}", text)
+
+    def _facts(self) -> lease.Facts:
+        gone = "connection refused" if self._server.status == DOWN else ""
+        return lease.Facts(self._world.scheduler.now, self._seen, self._beat, gone, confirmation=self._confirmation)
+
+    def _observe(self) -> None:
+        server, term = self._server, self._server.data.term
+        if server.status == RUNNING and term:
+            self._seen = lease.LocalStatus(
+                self._world.scheduler.now,
+                server.uuid,
+                server.serves,
+                term.term,
+                term.revision,
+                term.primary_uuid,
+                term.k,
+                offline=server.offline,
+                super_read_only=server.super_read_only,
+            )
+
+    def _write_heartbeat(self) -> None:
+        world, server, now = self._world, self._server, self._world.scheduler.now
+        term = lease.heartbeat_term(self._facts(), TIMING)
+        due = term is not None and server.serves and now - self._sent_at >= TIMING.heartbeat_interval
+        self._collect_heartbeat()
+        if due and not any(each.heartbeat for each in server.data.waiting):
+            row = world.heartbeat_row(server, term)
+            beat = lease.Beat(now, server.uuid, term, row.sequence, row.source_active, row.wait_count)
+            self._pending, self._sent_at = (world.log(server, Transaction(heartbeat=row)), beat, server.boots), now
+            world.replicate()
+            self._collect_heartbeat()
+
+    def _collect_heartbeat(self) -> None:
+        if self._pending:
+            transaction, beat, boots = self._pending
+            if boots == self._server.boots and transaction not in self._server.data.waiting:
+                self._beat, self._pending = beat, None
+
+    def _peers(self, term: TermRow) -> Iterator[Server]:
+        for member in term.members:
+            peer = self._world.servers[member.name]
+            if peer is not self._server and self._world.answers(self._server.name, peer):
+                yield peer
+
+    def _poll_replicas(self, term: TermRow) -> None:
+        """Ask the semi-sync replicas whether they are connected, and leave the out-of-band heartbeat with them."""
+        clock, registered = self._world.scheduler, frozenset(m.server_uuid for m in term.acknowledgers)
+        row = self._world.heartbeat_row(self._server, term.term)
+        for peer in self._peers(term):
+            channel, theirs = peer.channel, peer.data.term
+            if peer.uuid in registered and theirs:
+                peer.out_of_band[self._server.name] = OutOfBandHeartbeat(row, clock.wall())
+                self._answers[peer.name] = lease_quorum.Answer(
+                    peer.name,
+                    peer.uuid,
+                    clock.now,
+                    channel.receiver if channel else OFF,
+                    channel.source_uuid if channel else "",
+                    peer.replica_active,
+                    clock.wall(),
+                    max(channel.last_heartbeat_at, channel.last_queued_at) if channel else 0.0,
+                    term=theirs.term,
+                    revision=theirs.revision,
+                    primary_uuid=theirs.primary_uuid,
+                )
+        membership = lease_quorum.Membership(self._server.uuid, term.term, term.revision, term.k, registered)
+        own = lease_quorum.LocalSemiSync(clock.now, row)
+        self._confirmation = lease_quorum.confirmation(membership, own, list(self._answers.values()))
+
+    def _fence(self, facts: lease.Facts) -> None:
+        server, term = self._server, self._server.data.term
+        self._tenure = fence_plan.tenure(facts, TIMING, self._tenure)
+        registered = frozenset(m.server_uuid for m in term.acknowledgers)
+        known = fence_plan.Facts(facts, self._tenure, registered, tuple(self._reports.values()))
+        decision = fence_plan.decide(known, TIMING)
+        if decision.action == fence_plan.NOTHING:
+            self._reports.clear()
+            return
+        if facts.now - self._polled_at >= _POLL_PEERS_EVERY:
+            self._polled_at = facts.now
+            self._reports.update({peer.name: _report(peer, facts.now) for peer in self._peers(term) if peer.data.term})
+        if decision.action == fence_plan.ASK_PEERS or server.status != RUNNING:
+            return
+        if not fence_plan.still_holds(decision, self._seen):
+            return
+        server.end_sessions()
+        if decision.action == fence_plan.FENCE:
+            if not server.offline:
+                self._note("fences its server")
+            server.offline = True
+            server.dumps.clear()
+            if not server.data.waiting:
+                server.read_only = server.super_read_only = True
+            self._restart.fenced((decision.term, decision.revision), facts.now)
+
+    def _systemctl(self, arguments: Sequence[str]) -> str:
+        if arguments[0] == "restart":
+            self._restart_mysqld()
+        return "rejoin.gate"
+
+
+def _report(peer: Server, now: float) -> fence_plan.PeerReport:
+    term, channel = peer.data.term, peer.channel
+    receiver, source = (channel.receiver, channel.source_uuid) if channel else (OFF, "")
+    return fence_plan.PeerReport(
+        peer.name, peer.uuid, now, term.term, term.revision, term.primary_uuid, term.proof, receiver, source
+    )

@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Once the faults have ended, the cluster becomes whole by itself, or the product says what an operator must do.
+
+The simulated operator only follows instructions: those in the managers' status, in a host's rejoin journal if the
+status refers to it, and in the result of the last run. A cluster that they do not repair is a failure.
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+from collections.abc import Callable, Iterator
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, Member
+
+from .deployment import Deployment
+from .mysqld import RUNNING, Server
+from .operator_runs import Operator
+from .safety import Violation
+from .world import CLUSTER
+
+PATIENCE = 35.0
+"""Seconds that the operator waits before each look at the status: longer than the manager's ``wake_after``."""
+LOOKS = 6
+"""Together longer than the manager's longest pause between two attempts."""
+RUN_WITHIN = 200.0
+STEADY = 1.0
+"""Seconds for which the cluster must stay whole."""
+_POLL = 0.5
+
+Action = tuple[str, Callable[[], object]]
+
+
+class Liveness:
+    """``actions``: what the operator had to do."""
+
+    def __init__(self, deployment: Deployment, operator: Operator) -> None:
+        self._deployment = deployment
+        self._operator = operator
+        self._world = deployment.world
+        self.actions: list[str] = []
+
+    def check(self) -> None:
+        self._await_run()
+        if not self._operator.deployed:
+            self._await_whole(5.0, inventory=False)
+            self._follow(("finish site", self._operator.site))
+        for _look in range(LOOKS):
+            if self._await_whole(PATIENCE):
+                return
+            for action in dict(self._advice()).items():
+                if any(self._shortfalls()):
+                    self._follow(action)
+        if not self._await_whole(PATIENCE):
+            shown = " ".join(dict.fromkeys(self._status_lines()))
+            raise Violation("not_whole", f"{'; '.join(self._shortfalls())}\nThe managers say: {shown}")
+
+    def _await_run(self) -> None:
+        clock = self._world.scheduler
+        ends = clock.now + RUN_WITHIN
+        while self._operator.busy:
+            if clock.now > ends:
+                raise Violation("endless", f"the operator's run has not ended after {RUN_WITHIN:g} s without a fault")
+            clock.sleep(_POLL)
+
+    def _await_whole(self, seconds: float, *, inventory: bool = True) -> bool:
+        clock = self._world.scheduler
+        ends, since, acknowledged = clock.now + seconds, clock.now, len(self._world.safety.ledger)
+        while clock.now < ends:
+            if (inventory and not self._operator.deployed) or any(self._shortfalls()):
+                since, acknowledged = clock.now, len(self._world.safety.ledger)
+            elif clock.now - since >= STEADY and len(self._world.safety.ledger) > acknowledged:
+                self._check_same_data()
+                return True
+            clock.sleep(_POLL)
+        return False
+
+    # --- what is whole ------------------------------------------------------------------------------------------------
+    def _in_service(self) -> Iterator[tuple[Member, Server]]:
+        primary = self._world.safety.primary
+        out = primary.data.term.out_of_service
+        for member in self._operator.members:
+            server = self._world.servers[member.name]
+            if server is not primary and server.uuid not in out:
+                yield member, server
+
+    def _shortfalls(self) -> Iterator[str]:
+        primary = self._world.safety.primary
+        if not primary.serves or not self._deployment.databases[primary.name].keeper.holds:
+            yield f"the primary {primary.name} does not serve"
+            return
+        if not self._operator.deployed:
+            yield "the inventory is not deployed"
+        yield from (f"{s.name} is writable" for s in self._world.servers.values() if s.serves and s is not primary)
+        registered = {m.name for m in primary.data.term.acknowledgers}
+        for member, server in self._in_service():
+            channel = server.channel
+            if server.status != RUNNING:
+                yield f"{server.name} is {server.status}"
+            elif channel is None or (channel.source, channel.receiver, channel.applier) != (primary.name, ON, ON):
+                yield f"{server.name} does not replicate from {primary.name}"
+            elif server.offline:
+                yield f"{server.name} replicates, but is offline"
+            elif server.source_enabled:
+                yield f"{server.name} waits for acknowledgements"
+            elif member.acknowledges != (server.name in registered):
+                yield f"{server.name} is {'not' if member.acknowledges else 'still'} registered"
+            elif member.acknowledges != server.replica_active:
+                yield f"{server.name} {'does not acknowledge' if member.acknowledges else 'acknowledges unregistered'}"
+            elif channel.delay != member.replication_delay:
+                yield f"{server.name} has a delay of {channel.delay} s"
+
+    def _check_same_data(self) -> None:
+        """Check that no replica hides other transactions behind the primary's GTIDs."""
+        log = self._world.safety.primary.data.log
+        for _member, server in self._in_service():
+            own = server.transactions
+            if own != log[: len(own)]:
+                differing = sorted(map(str, set(own) ^ set(log[: len(own)])))
+                raise Violation("diverged", f"{server.name} replicates, but differs from the primary in {differing}")
+
+    # --- the operator -------------------------------------------------------------------------------------------------
+    def _status_lines(self) -> Iterator[str]:
+        for control in self._deployment.controls.values():
+            found = severity.assess(CLUSTER, control.status(), self._world.scheduler.wall())
+            yield from (found.headline, *found.why, found.next_step)
+
+    def _advice(self) -> Iterator[Action]:
+        operator, text = self._operator, " ".join(self._status_lines())
+        for name in re.findall(r"(db\d) is back but not replicating[^.]*: run journalctl", text):
+            text += " ".join(self._deployment.databases[name].journal[-1:])
+        for control in self._deployment.controls.values():
+            status = control.status()
+            if "mysql-ha ack" in " ".join((*status["held_by"], *status["failover"]["held_by"])):
+                for entry in control.manager.recoveries(CLUSTER):
+                    if severity.is_unacknowledged(entry):
+                        control.manager.acknowledge(entry["id"], "the operator")
+                yield f"ack on {control.name}", lambda: None
+        for name in re.findall(r"mysql_ha_returning=(db\d)", text):
+            yield f"rejoin {name}", functools.partial(operator.rejoin, name)
+        if operator.unfinished:
+            yield "repeat the unfinished run", operator.unfinished
+        if "lossless.mysql_ha.site" in text or not operator.deployed or operator.warned:
+            yield "site", operator.site
+
+    def _follow(self, action: Action, depth: int = 3) -> None:
+        """Do something, and then what its error says."""
+        self.actions.append(action[0])
+        self._operator.error = None
+        action[1]()
+        self._await_run()
+        error = self._operator.error
+        if error is None or not depth:
+            return
+        if error.code in ("no_progress", "defect"):
+            raise Violation("endless", f"without a fault: {error}")
+        remedies = dict(
+            remedy
+            for reason in error.evidence.get("reasons", ())
+            for remedy in self._remedies(reason["code"], reason["evidence"])
+        )
+        for remedy in remedies.items():
+            self._follow(remedy, depth - 1)
+
+    def _remedies(self, code: str, evidence: dict[str, object]) -> Iterator[Action]:
+        """Yield the next step of a refusal."""
+        operator, name = self._operator, str(evidence.get("member"))
+        if code in ("errant_transactions", "has_to_be_cloned", "rewound_and_different"):
+            yield f"rejoin {name}", functools.partial(operator.rejoin, name)
+        elif code == "several_writable":
+            # The applications used the server that returned the last OK.
+            used = self._world.safety.ledger[-1].origin
+            for other in evidence["writable"]:
+                if self._world.servers[other].uuid != used:
+                    yield f"restart {other}", self._deployment.databases[other].restart
+        elif code == "primary_follows":
+            yield (
+                "STOP REPLICA on the primary",
+                functools.partial(operator.stop_replica, self._world.safety.primary.name),
+            )
+        elif code == "purged_transactions_needed":
+            yield f"clone {name}", functools.partial(operator.site, frozenset({name}))
+        elif code in ("primary_not_a_member", "nothing_promotable", "acknowledgements_impossible"):
+            term = self._world.safety.primary.data.term
+            for member in term.members:
+                if member.out:
+                    yield f"bring back {member.name}", functools.partial(operator.operate, BRING_BACK, member.name)
+            original = self._deployment.scenario
+            known = {m.name for m in (*original.members, *operator.members)}
+            members = tuple(m for m in (*original.members, *original.spares) if m.name in known)
+            yield "revert the inventory", functools.partial(operator.change_inventory, members, original.k)

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""An operator's runs: the entry points behind the playbooks and ``mysql-ha``, one at a time."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import PLANNED, Request
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import run_operation
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import run as rejoin
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member as member_operations
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.repoint import DEFAULT_CA
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+
+from .connection import Connection
+from .control_host import REPLICATION
+from .database_host import LOGIN
+from .deployment import Deployment
+from .mysqld import ACCOUNT_PREFIX
+from .scheduler import Process
+from .world import CLUSTER
+
+
+class Operator:
+    """``members`` and ``k`` are the inventory; ``deployed``: ``site`` has succeeded since it last changed.
+
+    ``warned``: the last ``site`` said that it left something undone. ``error``: how the last run failed.
+    ``unfinished``: repeats a switchover or member operation that was killed or failed.
+    """
+
+    def __init__(self, deployment: Deployment) -> None:
+        self._deployment = deployment
+        self._world = deployment.world
+        self._control = next(iter(deployment.controls.values()))
+        self.members = deployment.scenario.members
+        self.k = deployment.scenario.k
+        self.deployed = True
+        self.warned = False
+        self.process: Process | None = None
+        self.error: HaError | None = None
+        self.unfinished: Callable[[], None] | None = None
+
+    @property
+    def busy(self) -> bool:
+        return self.process is not None and self.process.alive
+
+    def kill(self) -> None:
+        if self.busy:
+            self._world.scheduler.kill(self.process)
+
+    def _start(self, what: str, work: Callable[[], object], host: str = "") -> None:
+        world, host = self._world, host or self._control.name
+        if self.busy or host in world.network.off:
+            return
+        process = self.process = Process(host, "operator")
+        self.error = None
+
+        def run() -> None:
+            world.note("operator", what)
+            try:
+                work()
+            except HaError as error:
+                self.error = error
+            world.note("operator", f"{what}: {self.error or 'done'}")
+            world.scheduler.kill(process)
+
+        world.scheduler.spawn(process, run)
+
+    def _start_repeatable(self, what: str, work: Callable[[], object]) -> None:
+        def run() -> None:
+            self.unfinished = lambda: self._start_repeatable(what, work)
+            try:
+                work()
+            except HaError as error:
+                if (
+                    "reasons" in error.evidence
+                    and error.code != "too_few_followers"
+                    and not error.evidence.get("steps")
+                ):
+                    self.unfinished = None  # refused: nothing is half done
+                raise
+            self.unfinished = None
+
+        self._start(what, run)
+
+    def _desired(self, expendable: frozenset[str] = frozenset()) -> DesiredState:
+        return DesiredState(self.members, self.k, expendable=expendable, user_prefix=ACCOUNT_PREFIX, ca=DEFAULT_CA)
+
+    def change_inventory(self, members: tuple[Member, ...], k: int) -> None:
+        self.members, self.k, self.deployed = members, k, False
+        self.site()
+
+    def site(self, expendable: frozenset[str] = frozenset()) -> None:
+        """Run the roles ``server``, ``replication`` and ``manager`` in their order."""
+
+        def run() -> None:
+            desired, hosts = self._desired(expendable), self._deployment.databases
+            for member in desired.members:
+                hosts[member.name].members = desired.members
+                self._world.accounts.add(hosts[member.name].server.account)
+            report = converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER)
+            self.warned = any("then run again" in line or "is unreachable" in line for line in report.warnings)
+            for control in self._deployment.controls.values():
+                control.configure(dataclasses.replace(control.cluster, members=desired.members))
+            self.deployed = (desired.members, desired.k) == (self.members, self.k)
+
+        self._start(f"site{''.join(f' with {name} expendable' for name in sorted(expendable))}", run)
+
+    def switch_over(self, to: str) -> None:
+        def run() -> None:
+            request, journals = Request(PLANNED, primary=to), self._control.journals
+            fail_over(self.members, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
+
+        self._start_repeatable(f"switchover to {to}", run)
+
+    def operate(self, operation: str, name: str) -> None:
+        request = member_operations.Request(operation, name)
+        self._start_repeatable(f"{operation} {name}", lambda: run_operation(self._control.cluster, request))
+
+    def stop_replica(self, name: str) -> None:
+        def run() -> None:
+            Connection(self._world, name, name, 1.0).execute("STOP REPLICA", within=1.0)
+
+        self._start(f"STOP REPLICA on {name}", run)
+
+    def rejoin(self, name: str) -> None:
+        def run() -> None:
+            config, now = self._deployment.databases[name].config, self._world.scheduler.wall()
+            request = rejoin.Request(name, config.paths, config.archive_settings(name))
+            rejoin.Rejoin(
+                self.members, LOGIN, request, self._desired(), ExecutionOptions(), check_only=False, now=now
+            ).run()
+
+        self._start(f"rejoin {name}", run, name)

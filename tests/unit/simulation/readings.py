@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the product's large read queries return for a simulated server."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import ServerFacts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
+    Applier,
+    Receiver,
+    SemiSync,
+    ServerState,
+)
+from ansible_collections.lossless.mysql_ha.tests.unit.replication.simulated_cluster import GOOD
+
+from .mysqld import Channel, Server, gtid_set
+from .world import World
+
+
+def state(world: World, server: Server, name: str) -> ServerState:
+    """Return the result of ``server.read.read_state``."""
+    channel, data, clock = server.channel, server.data, world.scheduler
+    return ServerState(
+        name=name,
+        server_uuid=server.uuid,
+        server_id=server.server_id,
+        version="9.7.4",
+        executed=gtid_set(data.executed),
+        purged=data.purged_gtids,
+        read_only=server.read_only,
+        super_read_only=server.super_read_only,
+        offline_mode=server.offline,
+        uptime=int(clock.wall()) - int(server.started_at),
+        clock=clock.wall(),
+        receiver=_receiver(channel) if channel else None,
+        applier=Applier(channel.applier, channel.delay, *channel.applier_error) if channel else None,
+        channels=("",) if channel else (),
+        semi_sync=SemiSync(
+            source_installed=True,
+            source_enabled=server.source_enabled,
+            source_active=server.source_enabled,
+            clients=server.clients,
+            wait_count=server.wait_count,
+            timeout_ms=MAXIMUM_TIMEOUT_MS,
+            wait_point="AFTER_SYNC",
+            wait_no_replica=True,
+            no_tx=server.no_tx,
+            wait_sessions=len(data.waiting),
+            replica_installed=True,
+            replica_enabled=server.replica_enabled,
+            replica_active=server.replica_active,
+        ),
+        term=data.term,
+        heartbeats=tuple(data.heartbeats.values()),
+        settings=GOOD,
+        asked_at=clock.now,
+        answered_at=clock.now,
+        out_of_band_heartbeats=tuple(server.out_of_band.values()),
+    )
+
+
+def _receiver(channel: Channel) -> Receiver:
+    options = channel.options
+    return Receiver(
+        state=channel.receiver,
+        source_host=channel.source,
+        source_port=options["SOURCE_PORT"],
+        source_uuid=channel.source_uuid,
+        user=options["SOURCE_USER"],
+        retrieved=gtid_set(channel.retrieved),
+        auto_position=bool(options.get("SOURCE_AUTO_POSITION")),
+        ssl=bool(options["SOURCE_SSL"]),
+        ssl_verify=bool(options["SOURCE_SSL_VERIFY_SERVER_CERT"]),
+        connect_retry=options["SOURCE_CONNECT_RETRY"],
+        retry_count=options["SOURCE_RETRY_COUNT"],
+        heartbeat_period=options["SOURCE_HEARTBEAT_PERIOD"],
+        heartbeats=channel.heartbeats,
+        last_heartbeat_at=channel.last_heartbeat_at,
+        last_queued_at=channel.last_queued_at,
+        last_queued_committed_at=channel.last_queued.written_at if channel.last_queued else 0.0,
+        error_number=channel.receiver_error[0],
+        error=channel.receiver_error[1],
+    )
+
+
+def facts(world: World, server: Server) -> ServerFacts:
+    """Return the result of ``replication.facts.read_facts``."""
+    data = server.data
+    return ServerFacts(
+        user_tables=int(bool(data.log)),
+        own_schema=bool(data.log),
+        replication_accounts={account: account in data.locked for account in sorted(world.accounts)},
+        dump_users=tuple(sorted({dump.user for dump in server.dumps.values()})),
+        returns=data.rejoin_states,
+        promotions=tuple(row for row in data.terms if row.inherited),
+    )
+
+
+def sample(world: World, server: Server) -> Sample:
+    """Return the result of the manager's poll, ``manager.probe``."""
+    channel, term, clock = server.channel, server.data.term, world.scheduler
+    beat = server.data.heartbeats.get(term.primary_uuid) if term else None
+    more: dict[str, Any] = {}
+    if beat:
+        more.update(beat_term=beat.term, beat_sequence=beat.sequence, beat_written_at=beat.written_at)
+    if channel:
+        last = channel.last_queued
+        more.update(
+            receiver=channel.receiver,
+            source_uuid=channel.source_uuid,
+            heartbeats=channel.heartbeats,
+            last_queued=f"{last.origin}:{last.number}" if last else "",
+            error_number=channel.receiver_error[0],
+            error=channel.receiver_error[1],
+        )
+    if server.source_enabled:
+        more.update(
+            source_active=True,
+            clients=server.clients,
+            wait_sessions=len(server.data.waiting),
+            no_tx=server.no_tx,
+            uptime=int(clock.wall()) - int(server.started_at),
+        )
+    return Sample(
+        server.name,
+        clock.now,
+        clock.now,
+        server.uuid,
+        not server.read_only,
+        server.offline,
+        clock.wall(),
+        term,
+        source_enabled=server.source_enabled,
+        wait_count=server.wait_count,
+        replica_enabled=server.replica_enabled,
+        keeper_ok=True,
+        **more,
+    )

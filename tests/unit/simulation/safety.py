@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The guarantees of docs/safety.md, checked against what really happened. No product code takes part."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
+
+from .mysqld import RUNNING, Server, Transaction
+from .network import Network
+from .scheduler import Scheduler
+
+LEASE = 1.5
+FENCED_WITHIN = 4.0
+"""Seconds in which a demoted primary's lease ends and its keeper polls the peers."""
+_ROUNDING = 0.001
+
+
+class Violation(AssertionError):
+    """A broken promise. ``code`` names its kind."""
+
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(f"{code}: {message}")
+        self.code = code
+
+
+class Safety:
+    """``ledger``: every transaction for which an application received OK. ``archived``: with the server's name."""
+
+    def __init__(self, scheduler: Scheduler, network: Network, servers: Mapping[str, Server]) -> None:
+        self._scheduler = scheduler
+        self._network = network
+        self._servers = servers
+        self.ledger: list[Transaction] = []
+        self.archived: set[tuple[str, Transaction]] = set()
+        self._acknowledging: tuple[str, int] = ("", 0)
+        self._demoted_since: dict[str, float] = {}
+
+    @property
+    def primary(self) -> Server:
+        """Return the server that the newest committed membership record names."""
+        rows = [server.data.term for server in self._servers.values() if server.data.term]
+        newest = max(rows, key=lambda row: (row.term, row.revision))
+        return next(server for server in self._servers.values() if server.uuid == newest.primary_uuid)
+
+    def acknowledge(self, server: Server, transaction: Transaction) -> None:
+        """Guarantees 1 and 2: a server that returns OK has everything for which any server returned OK before."""
+        if self._acknowledging != (server.name, server.boots):
+            self._require_ledger(server, f"returns OK for {transaction}")
+            self._acknowledging = (server.name, server.boots)
+        term = server.data.term
+        if term and term.primary_uuid == server.uuid:
+            copies = [m.name for m in term.acknowledgers if self._servers[m.name].has_gtid(transaction)]
+            if len(copies) < min(term.k, 2):
+                raise Violation(
+                    "too_few_copies",
+                    f"{server.name} returns OK for {transaction} with k={term.k}; registered copies: {copies}",
+                )
+        transaction.acknowledged = True
+        self.ledger.append(transaction)
+
+    def _require_ledger(self, server: Server, does: str) -> None:
+        present = set(server.data.log)
+        lost = [str(each) for each in self.ledger if each not in present]
+        if lost:
+            raise Violation("lost", f"{server.name} {does}, but lacks the acknowledged {', '.join(lost[:5])}")
+
+    def check_record(self, server: Server, row: TermRow) -> None:
+        """Guarantees 1 and 6: a promotion is proven, and the proof is true. No operator accepts data loss here."""
+        if server.data.term and row.term > server.data.term.term:
+            if row.proof != "proven":
+                raise Violation("unproven", f"{server.name} begins term {row.term} as {row.proof}")
+            self._require_ledger(server, f"begins term {row.term}")
+
+    def discard(self, server: Server, transactions: Iterable[Transaction], how: str) -> None:
+        """Guarantee 4: what the primary lacks is discarded only if it is unacknowledged and archived."""
+        kept = set(self.primary.data.log) if self.primary is not server else set()
+        for each in transactions:
+            if each not in kept and (each.acknowledged or (server.name, each) not in self.archived):
+                what = "acknowledged" if each.acknowledged else "unarchived"
+                raise Violation("discarded", f"{how} removes the {what} {each} from {server.name}")
+
+    def check_lease(self, server: Server) -> None:
+        """Guarantee 5: a keeper holds the lease only if enough semi-sync replicas were connected within one lease."""
+        needed = min(server.data.term.k, 2)
+        recent = [name for name, at in server.contact.items() if self._scheduler.now - at <= LEASE + _ROUNDING]
+        if len(recent) < needed:
+            raise Violation("lease", f"{server.name} holds the lease; connected in the last {LEASE} s: {recent}")
+
+    def check_fenced(self) -> None:
+        """Guarantee 3: an old primary stops accepting writes once it can reach a member that knows its successor."""
+        demoted = [server.name for server in self._servers.values() if server.serves and self._knows_better(server)]
+        self._demoted_since = {name: self._demoted_since.get(name, self._scheduler.now) for name in demoted}
+        for name, since in self._demoted_since.items():
+            if self._scheduler.now - since > FENCED_WITHIN:
+                raise Violation("not_fenced", f"{name} accepts writes {FENCED_WITHIN} s after it could see a new term")
+
+    def _knows_better(self, server: Server) -> bool:
+        own = server.data.term
+        for member in own.members if own else ():
+            peer = self._servers[member.name]
+            newer = peer.data.term and peer.data.term.term > own.term and peer.data.term.primary_uuid != server.uuid
+            if newer and peer.status == RUNNING and self._network.reaches(server.name, peer.name):
+                return True
+        return False

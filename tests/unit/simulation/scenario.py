@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Scenarios: a layout and a list of faults, generated from a seed alone."""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import NEVER, TO_REMAINING
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+
+PRIMARY = "the primary"
+"""A target that is resolved when the fault strikes."""
+
+ROLES = {
+    "semi-sync": {"acknowledges": True, "replication_delay": 0, "never_promote": False},
+    "never_promote": {"acknowledges": True, "replication_delay": 0, "never_promote": True},
+    "read replica": {"acknowledges": False, "replication_delay": 0, "never_promote": False},
+    "delayed 5 s": {"acknowledges": False, "replication_delay": 5, "never_promote": False},
+    "delayed 1 h": {"acknowledges": False, "replication_delay": 3600, "never_promote": False},
+}
+_ROLE_WEIGHTS = (14, 2, 2, 1, 1)
+FAULTS = {
+    "crash": 6,
+    "power_off": 5,
+    "hang": 2,
+    "restart": 2,
+    "isolate": 7,
+    "cut_link": 4,
+    "cut_replication": 2,
+    "slow_receiver": 2,
+    "slow_applier": 2,
+    "kill_runs": 4,
+    "switch_over": 4,
+    "take_out": 1,
+    "bring_back": 1,
+    "change_role": 3,
+    "change_k": 2,
+    "add_member": 1,
+    "remove_member": 1,
+}
+"""The weight of each kind of fault. ``faults.Faults`` has a method of the same name."""
+_OPERATIONS = ("switch_over", "take_out", "bring_back", "change_role", "change_k", "add_member", "remove_member")
+_LARGEST = 7
+
+
+@dataclasses.dataclass(frozen=True)
+class Fault:
+    """A fault, or an operator's action.
+
+    It strikes ``after`` seconds after the previous one or, with ``at_change``, in the middle of a run: at that
+    statement or journal record, if one comes sooner. ``value``: a level, the other end of a link, a role or k.
+    """
+
+    kind: str
+    target: str = PRIMARY
+    value: str = ""
+    lasts: float = 0.0
+    after: float = 1.0
+    at_change: int = 0
+
+    def __str__(self) -> str:
+        when = f"at change {self.at_change}, or " if self.at_change else ""
+        what = " ".join(part for part in (self.kind, self.target, self.value and f"({self.value})") if part)
+        return f"{when}after {self.after:g} s: {what}" + (f" for {self.lasts:g} s" if self.lasts else "")
+
+
+@dataclasses.dataclass(frozen=True)
+class Scenario:
+    """``members``: the first is the primary. ``spares``: empty servers that are not in the inventory yet."""
+
+    members: tuple[Member, ...]
+    k: int
+    faults: tuple[Fault, ...]
+    spares: tuple[Member, ...] = ()
+    lower_k: str = NEVER
+    seed: int | None = None
+
+    @property
+    def control_hosts(self) -> dict[str, tuple[str, str]]:
+        """Return the city and zone of each control host: one for each city, in the zone of its last member."""
+        return {f"control-{m.city}": (m.city, m.zone) for m in self.members}
+
+    @property
+    def places(self) -> dict[str, tuple[str, str]]:
+        return {**{m.name: (m.city, m.zone) for m in (*self.members, *self.spares)}, **self.control_hosts}
+
+    def __str__(self) -> str:
+        members = ", ".join(f"{m.name} {m.city}/{m.zone}{_role(m)}" for m in self.members)
+        lines = [f"k={self.k}, lower_k={self.lower_k}: {members}", *(f"  {fault}" for fault in self.faults)]
+        return "\n".join(lines)
+
+
+def _role(member: Member) -> str:
+    name = next(name for name, role in ROLES.items() if dataclasses.replace(member, **role) == member)
+    return "" if name == "semi-sync" else f" ({name})"
+
+
+def is_valid(members: tuple[Member, ...], k: int) -> bool:
+    """Return whether an inventory is one that the documentation allows."""
+    enough = k < sum(m.acknowledges for m in members) and sum(m.promotable for m in members) >= 2
+    return enough and 3 <= len(members) <= _LARGEST
+
+
+def written(places: str, k: int, *faults: Fault) -> Scenario:
+    """Build a scenario of semi-sync members by hand. ``places``: city and zone of each, such as ``Ax Ay Bx``."""
+    named = {f"db{number}": place for number, place in enumerate(places.split(), 1)}
+    return Scenario(tuple(Member(name, name, city=city, zone=zone) for name, (city, zone) in named.items()), k, faults)
+
+
+def generate(seed: int) -> Scenario:
+    chance = random.Random(seed)
+    size, cities = chance.choice((3, 3, 4, 4, 5, 5, 5, 6, 7)), "ABC"[: chance.choice((1, 1, 2, 3, 3))]
+    while True:
+        servers = tuple(_member(chance, number, cities) for number in range(1, size + 2))
+        k = chance.choice((1, 1, 1, 2, 2, 2, 3, 4))
+        # A layout in which no failover can leave k replicas is valid, but shows little.
+        tight = k + 2 > sum(m.acknowledges for m in servers[:-1]) and chance.random() < 0.8
+        if servers[0].promotable and is_valid(servers[:-1], k) and not tight:
+            break
+    layout = Scenario(servers[:-1], k, (), servers[-1:], TO_REMAINING if chance.random() < 0.2 else NEVER, seed)
+    return dataclasses.replace(layout, faults=tuple(_fault(chance, layout) for _each in range(chance.randint(1, 6))))
+
+
+def _member(chance: random.Random, number: int, cities: str) -> Member:
+    (role,) = chance.choices(list(ROLES.values()), _ROLE_WEIGHTS)
+    place = {"city": chance.choice(cities), "zone": chance.choice("xyz")}
+    return Member(f"db{number}", f"db{number}", priority=chance.choice((100, 100, 200)), **place, **role)
+
+
+def _fault(chance: random.Random, layout: Scenario) -> Fault:
+    (kind,) = chance.choices(list(FAULTS), list(FAULTS.values()))
+    names = [m.name for m in layout.members]
+    target = PRIMARY if chance.random() < 0.55 and kind not in _OPERATIONS else chance.choice(names)
+    values = {
+        "power_off": ("host", "host", "zone", "city"),
+        "isolate": ("host", "zone", "city"),
+        "cut_link": (*names, *layout.control_hosts),
+        "kill_runs": ("", *layout.control_hosts),
+        "change_role": (*ROLES, "semi-sync", "read replica"),
+        "change_k": ("1", "2", "3"),
+    }
+    lasts = 0.0 if kind in (*_OPERATIONS, "restart") else chance.choice((0.5, 1.5, 3, 6, 6, 12, 12, 25))
+    during_a_run = chance.random() < (0.9 if kind == "kill_runs" else 0.35)
+    return Fault(
+        kind,
+        "" if kind in ("kill_runs", "change_k", "add_member") else target,
+        chance.choice(values.get(kind, ("",))),
+        lasts,
+        5.0 if during_a_run else round(chance.choice((0.1, 1, 3, 8)) * chance.uniform(0.3, 1.5), 2),
+        chance.randint(1, chance.choice((8, 30))) if during_a_run else 0,
+    )
