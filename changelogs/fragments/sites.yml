@@ -10,6 +10,9 @@ minor_changes:
   - The playbook ``continue_alone`` resumes writes in one of two cities, on a named operator's decision.
   - On a deployed cluster, ``site`` leaves out unreachable hosts and names them, instead of stopping at the first.
 bugfixes:
+  - The manager registers an old primary that is still in ``offline_mode``, and finishes an interrupted registration.
+  - An interrupted failover is completed although the old primary has come back writable, if it cannot commit.
+  - A failover that yielded to another run is no longer resumed later.
   - >-
     A semi-sync replica that was unreachable during a failover went on replicating from the old primary. The manager now
     re-points and registers it. If it has applied unacknowledged transactions, its host archives them and clones it;

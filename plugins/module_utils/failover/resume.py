@@ -188,8 +188,8 @@ def _can_continue(run: Run, promotion: _InterruptedPromotion, observation: Obser
     """Return whether an interrupted promotion can continue as journaled.
 
     Switchover: the old primary is reachable, read-only, and has nothing that the elected server lacks. Emergency
-    failover: the elected server is already writable, so it has left its source and its replicas are re-pointed. After a
-    network partition the old primary may be writable too, provided that it still cannot acknowledge commits.
+    failover: the elected server is already writable, so it has left its source and its replicas are re-pointed. The old
+    primary may be back and writable too, provided that it still cannot acknowledge commits.
 
     :raises Refused: the elected server is writable, and either the old primary is too or a server received more from
         it.
@@ -210,7 +210,7 @@ def _can_continue(run: Run, promotion: _InterruptedPromotion, observation: Obser
         and not plan.is_read_replica(run.member(s.name), start.term)
         and (extra_gtids := (s.received - state.received).of([start.old_primary_uuid]))
     }
-    if beyond or (old is not None and old.writable and not (fenced and start.cut)):
+    if beyond or (old is not None and old.writable and not (fenced and start.mode == EMERGENCY)):
         reason = Reason(
             "topology_several_writable",
             f"cannot resume the promotion: {elected.name} is writable without a membership record, and"
@@ -256,6 +256,9 @@ def _continue_promotion(
     By now the old primary of a switchover is just another server to re-point.
     """
     start, elected = promotion.start, promotion.elected
+    old = observation.states.get(start.old_primary)
+    if old is not None and old.writable:
+        start = dataclasses.replace(start, cut=True)  # so that it is fenced
     followers = [
         s
         for s in observation.states.values()

@@ -13,7 +13,7 @@ import socket
 from typing import Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, InterruptedRun, Journal, new_run_id
+from ..journal import BEGIN, END, InterruptedRun, Journal, new_run_id
 from ..refusal import Refusal
 from ..server.session import Login
 from ..server.state import Member, Observation
@@ -145,8 +145,14 @@ def _run_under_host_lock(run: Run) -> Report:
     )
     if run.carried is None:
         resume.carry_over_last_state(run, start)
-    with run.phase("lock"):
-        run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait)
+    try:
+        with run.phase("lock"):
+            run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait)
+    except HaError:
+        # Otherwise the manager would resume a run that has changed nothing.
+        if not resumed:
+            run.journal.write(END, how="yielded")
+        raise
     if run.request.mode == EMERGENCY:
         return emergency.replace_primary(run, start, observation)
     return switchover.move_primary(run, start, observation)

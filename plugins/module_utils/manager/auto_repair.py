@@ -30,7 +30,10 @@ RETRY_FIRST, RETRY_MAX = 2.0, 120.0
 
 
 def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Member]) -> tuple[str, ...]:
-    """Return the members that replicate from the primary and should be registered as semi-sync replicas, sorted."""
+    """Return the members that replicate from the primary and should be registered as semi-sync replicas, sorted.
+
+    That includes an old primary that is still fenced, and a member whose registration stopped before it acknowledged.
+    """
     configured = {member.name for member in members if member.acknowledges}
     by_uuid = {member.server_uuid: member for member in term.members}
     found = []
@@ -38,9 +41,11 @@ def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: S
         if not isinstance(answer, Sample) or name not in configured or answer.server_uuid == term.primary_uuid:
             continue
         entry = by_uuid.get(answer.server_uuid)
-        if entry is None or entry.acknowledges or entry.out or entry.read_replica:
+        if entry is None or entry.out or entry.read_replica:
             continue
-        if answer.attached_to(term.primary_uuid) and not answer.writable and not answer.offline:
+        if entry.acknowledges and (answer.replica_enabled or answer.offline):
+            continue
+        if answer.attached_to(term.primary_uuid) and not answer.writable:
             found.append(name)
     return tuple(sorted(found))
 

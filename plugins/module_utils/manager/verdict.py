@@ -386,6 +386,8 @@ def _judge_reachable(
     taking = [n for n, m in acks.items() if n not in hearing and _receives_large(m, term, timing, sample)]
     reached = [n for n in acks if n in hearing or n in taking]
     cut_off = [n for n, m in acks.items() if n not in reached and _receiver_running(m)]
+    # An unfinished failover leaves the elected server's receiver stopped, and the others re-pointed to it.
+    cut_off += [n for n in _disconnected_by_failover(watched, term, offline=False) if n not in cut_off]
     evidence = {
         "heartbeat_stands_still_s": round(still, 3),
         "wait_sessions": sample.wait_sessions,

@@ -32,6 +32,7 @@ def test_run_changes_nothing_if_the_lock_is_held(tmp_path: Path, situation: str,
         run(cluster, request, tmp_path)
     assert refused.value.code == "locked" and refused.value.evidence["members"] == list(held)
     assert cluster_state(cluster) == before
+    assert Journal(str(tmp_path), "ledger", "later").unfinished() is None, "the manager would resume it"
     assert cluster.locks == dict.fromkeys(held, "another run"), "a lock was taken and not released"
     cluster.locks.clear()
     check(cluster, run(cluster, request, tmp_path).new_primary)

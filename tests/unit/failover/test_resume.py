@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 
-from .runs import SITUATIONS, after_crash, boundaries, check, commit_on_all_writable, run
+from .runs import SITUATIONS, after_control_host_partition, after_crash, boundaries, check, commit_on_all_writable, run
 from .simulated import Cluster, Killed, LiveEffects
 
 
@@ -296,3 +296,15 @@ def test_old_primary_with_unacknowledged_transactions_does_not_block_a_partial_p
             else:
                 check(cluster, run(cluster, Request(EMERGENCY), directory).new_primary)
     assert seen, "the run was never killed with the elected server writable"
+
+
+def test_promotion_is_finished_if_the_old_primary_returns_writable_but_fenced(tmp_path: Path) -> None:
+    effects = LiveEffects(after_control_host_partition())
+    Procedure(effects, effects.cluster.members, Request(EMERGENCY), Journal(str(tmp_path / "first"), "c", "x")).run()
+    cluster = after_control_host_partition()
+    with pytest.raises(Killed):
+        run(cluster, Request(EMERGENCY), tmp_path, kill_at=effects.trace.index("write_term db2"))
+    cluster.servers["db1"].reachable = True
+    assert not cluster.commit("db1")
+    assert run(cluster, Request(EMERGENCY), tmp_path).new_primary == "db2"
+    assert cluster.servers["db1"].offline and cluster.commit("db2") and cluster.lost("db2") == []

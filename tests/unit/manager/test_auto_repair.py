@@ -26,7 +26,7 @@ TERM = TermRow(2, 2, uuid(2), (OLD_PRIMARY, registered(2), registered(3)), 1)
 BACK = Sample("db1", 0.0, 0.1, uuid(1), False, receiver="ON", source_uuid=uuid(2))
 OTHERS = {
     "db2": Sample("db2", 0.0, 0.1, uuid(2), True),
-    "db3": Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uuid(2)),
+    "db3": Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uuid(2), replica_enabled=True),
 }
 
 
@@ -35,7 +35,13 @@ def found(answer: Any = BACK, term: TermRow = TERM, members: Any = MEMBERS) -> t
 
 
 def test_rejoined_old_primary_is_registered_again() -> None:
-    assert found() == ("db1",)
+    assert found() == found(dataclasses.replace(BACK, offline=True)) == ("db1",)
+
+
+def test_interrupted_registration_is_finished() -> None:
+    counted = dataclasses.replace(TERM, members=(registered(1), registered(2), registered(3)))
+    assert found(term=counted) == ("db1",)
+    assert found(dataclasses.replace(BACK, replica_enabled=True), counted) == ()
 
 
 @pytest.mark.parametrize(
@@ -46,7 +52,6 @@ def test_rejoined_old_primary_is_registered_again() -> None:
         dataclasses.replace(BACK, receiver="OFF"),
         dataclasses.replace(BACK, source_uuid=uuid(3)),
         dataclasses.replace(BACK, writable=True),
-        dataclasses.replace(BACK, offline=True),
         dataclasses.replace(BACK, server_uuid=uuid(9)),
         dataclasses.replace(BACK, server_uuid=uuid(2)),
     ],
@@ -59,7 +64,8 @@ def test_server_that_has_not_rejoined_is_not_registered(answer: Any) -> None:
     "entry", [registered(1), dataclasses.replace(OLD_PRIMARY, out="new disk"), registered(1, acknowledges=True)]
 )
 def test_registered_or_out_of_service_member_is_not_registered(entry: Any) -> None:
-    assert found(term=dataclasses.replace(TERM, members=(entry, *TERM.members[1:]))) == ()
+    answer = dataclasses.replace(BACK, replica_enabled=entry.acknowledges)
+    assert found(answer, dataclasses.replace(TERM, members=(entry, *TERM.members[1:]))) == ()
 
 
 def test_member_not_configured_as_semi_sync_is_not_registered() -> None:

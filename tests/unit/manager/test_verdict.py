@@ -426,6 +426,14 @@ def test_repointed_replica_is_no_evidence_about_primary() -> None:
     assert story.until(DEAD_OR_ISOLATED, 10.0) < 4.0
 
 
+def test_writable_primary_that_an_unfinished_failover_has_fenced_is_replaced() -> None:
+    story = healthy_cluster()
+    story.cut_replication()
+    story.replicas["db2"].receiver = OFF
+    story.replicas["db3"].receiver, story.replicas["db3"].source = ON, uuid_of(2)
+    assert story.until(REPLICATION_CUT, 10.0) < 5.0
+
+
 @pytest.mark.parametrize(
     ("offline", "receivers", "sources", "turned"),
     [
