@@ -28,7 +28,7 @@ from harness.writer import Writer
 
 ERRORS = (*RUN_ERRORS, pymysql.err.Error)
 RESTORE = "restore_cluster"
-LOAD = {"connections": 2, "fresh_connections": 1, "pause_ms": 100}
+LOAD = {"connections": 2, "fresh_connections": 1, "pause_ms": 300}
 """Light, because it runs for many minutes beside the playbooks."""
 _COPY = f"{COPIES}/drill"
 _SETTLE_SECONDS = 120.0
