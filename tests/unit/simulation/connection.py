@@ -19,7 +19,7 @@ _POLL = 0.1
 class Connection:
     """``expired``: the server has closed it. ``heard_at``: its last keep-alive. ``transaction``: the open one."""
 
-    def __init__(self, world: World, name: str, host: str, within: float) -> None:
+    def __init__(self, world: World, name: str, host: str, within: float, *, batches: bool = False) -> None:
         self.world = world
         self.name = name
         self.process = world.scheduler.process
@@ -28,6 +28,7 @@ class Connection:
         self.heard_at = world.scheduler.now
         self.expired = False
         self.transaction: Transaction | None = None
+        self._batches = batches
         self._open = True
         self._within = within
         world.scheduler.check_alive()
@@ -67,6 +68,17 @@ class Connection:
     def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Any:
         rows = self.query(sql, values, within=within)
         return rows[0] if rows else {}
+
+    def batch(self, batch: Sequence[tuple[str, Sequence[Any]]], *, within: float, secret: bool = False) -> list[Any]:
+        """Run several statements. Sent together, they all run even if the client is cut off or killed meanwhile."""
+        if not self._batches:
+            return [self.query(sql, values, within=within) for sql, values in batch]
+
+        def run(sql: str, values: Sequence[Any]) -> list[Any]:
+            self._require_same_session()
+            return statements.run(self, sql, values)
+
+        return self.call(lambda: [run(sql, values) for sql, values in batch], within)
 
     def wait_for(self, holds: Callable[[], bool], seconds: float | None = None) -> bool:
         """Block the statement until the condition holds, for at most ``seconds``, or else until the client gives up."""

@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import follow, gate
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import Config
@@ -33,7 +34,7 @@ class DatabaseHost:
         self.server = server
         self.members = tuple(members)
         self.journal: list[str] = []
-        self.keeper = Keeper(world, server, self.restart)
+        self.keeper = Keeper(world, server, self._systemctl)
         self._directory = os.path.join(directory, server.name)
         self._unit: Process | None = None
 
@@ -54,6 +55,7 @@ class DatabaseHost:
             archives=self._directory,
             records=self._directory,
             timeouts=PeerTimeouts(),
+            clone=CloneLogin("clone", ""),
         )
 
     def stop(self, *, cleanly: bool = False) -> None:
@@ -65,12 +67,11 @@ class DatabaseHost:
 
     def power_off(self) -> None:
         self.stop()
-        self.keeper = Keeper(self._world, self.server, self.restart)
+        self.keeper = Keeper(self._world, self.server, self._systemctl)
 
     def start(self) -> None:
         if self._unit is None and self.server.status == DOWN and self.server.name not in self._world.network.off:
-            self._unit = Process(self.server.name, f"rejoin {self.server.name}")
-            self._world.scheduler.spawn(self._unit, self._run_units)
+            self._spawn(self._run_units)
 
     def restart(self) -> None:
         """Restart mysqld through systemd, whose stop guard kills it if commits wait."""
@@ -88,8 +89,24 @@ class DatabaseHost:
         server.recover()
         clock.sleep(STARTUP)
         server.status = RUNNING
+        self._run_rejoin_unit()
+
+    def _run_rejoin_unit(self) -> None:
         while self._rejoin() != 0:
-            clock.sleep(RESTART_SEC)
+            self._world.scheduler.sleep(RESTART_SEC)
+        self._unit = None
+
+    def _systemctl(self, arguments: Sequence[str]) -> str:
+        """Do what the keeper asks: restart mysqld, start the rejoin service, or show the pre-start check."""
+        if arguments[0] == "restart":
+            self.restart()
+        elif arguments[0] == "start" and self._unit is None:
+            self._spawn(self._run_rejoin_unit)
+        return "rejoin.gate"
+
+    def _spawn(self, work: Callable[[], None]) -> None:
+        self._unit = Process(self.server.name, f"rejoin {self.server.name}")
+        self._world.scheduler.spawn(self._unit, work)
 
     def _rejoin(self) -> int:
         service = follow.RejoinService(self.config, self._log, now=self._world.scheduler.wall, host=self.server.name)

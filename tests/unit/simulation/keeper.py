@@ -5,9 +5,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence_plan, lease, lease_quorum
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
+    fence_plan,
+    lease,
+    lease_quorum,
+    missed_failover,
+    replica,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import Restart
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, OutOfBandHeartbeat, TermRow
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
+    OFF,
+    Heartbeat,
+    OutOfBandHeartbeat,
+    TermRow,
+)
 
 from .mysqld import DOWN, RUNNING, Server, Transaction
 from .world import World
@@ -17,12 +28,12 @@ _POLL_PEERS_EVERY = 1.0
 
 
 class Keeper:
-    """``holds``: it has the VIP or an open write port. ``restart_mysqld`` is ``systemctl restart``."""
+    """``holds``: it has the VIP or an open write port."""
 
-    def __init__(self, world: World, server: Server, restart_mysqld: Callable[[], None]) -> None:
+    def __init__(self, world: World, server: Server, systemctl: Callable[[Sequence[str]], str]) -> None:
         self._world = world
         self._server = server
-        self._restart_mysqld = restart_mysqld
+        self._systemctl = systemctl
         self._restart = Restart("mysql", self._note, self._systemctl)
         self.holds = False
         self._seen: lease.LocalStatus | None = None
@@ -32,10 +43,14 @@ class Keeper:
         self._answers: dict[str, lease_quorum.Answer] = {}
         self._tenure: fence_plan.Tenure | None = None
         self._reports: dict[str, fence_plan.PeerReport] = {}
-        self._sent_at = self._polled_at = 0.0
+        self._applied: Heartbeat | None = None
+        self._missed_term = 0
+        self._sent_at = self._polled_at = self._looked_at = self._applied_at = 0.0
 
     def tick(self) -> None:
         server = self._server
+        if self._world.scheduler.now - self._looked_at >= missed_failover.POLL_EVERY:
+            self._look_for_missed_failover()
         if server.read_only and not server.offline and not self.holds:
             self._tenure = None
             return
@@ -149,10 +164,24 @@ class Keeper:
                 server.read_only = server.super_read_only = True
             self._restart.fenced((decision.term, decision.revision), facts.now)
 
-    def _systemctl(self, arguments: Sequence[str]) -> str:
-        if arguments[0] == "restart":
-            self._restart_mysqld()
-        return "rejoin.gate"
+    def _look_for_missed_failover(self) -> None:
+        server, own, now = self._server, self._server.data.term, self._world.scheduler.now
+        self._looked_at, channel = now, server.channel
+        if server.status != RUNNING or own is None or channel is None:
+            return
+        applied = server.data.heartbeats.get(own.primary_uuid)
+        if applied is not self._applied:
+            self._applied, self._applied_at = applied, now
+        if now - self._applied_at < replica.RECONNECT_GRACE:
+            return
+        local = replica.Sample(
+            server.uuid, own.primary_uuid, server.read_only, source_uuid=channel.source_uuid, applier=channel.applier
+        )
+        missed = missed_failover.missed_term(local, own, [p.data.term for p in self._peers(own) if p.data.term])
+        if missed is not None and missed.term != self._missed_term:
+            self._missed_term = missed.term
+            self._note(f"missed the failover to term {missed.term}")
+            self._systemctl(("start", missed_failover.UNIT))
 
 
 def _report(peer: Server, now: float) -> fence_plan.PeerReport:

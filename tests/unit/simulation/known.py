@@ -21,10 +21,6 @@ class Defect:
 
 
 DEFECTS = {
-    "the manager does not bring a fenced, read-only old primary online": Defect(
-        r"db\d replicates, but is offline",
-        written("Ax Ax Ay Ax", 1, Fault("restart"), Fault("isolate", value="zone", lasts=1.5)),
-    ),
     "the manager does not enable semi-sync on a replica whose registration was interrupted": Defect(
         r"db\d does not acknowledge",
         written(

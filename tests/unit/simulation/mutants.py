@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence_plan, lease
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence_plan, lease, missed_failover
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import auto_repair
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import errant
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Planner
@@ -31,13 +31,13 @@ def _readmits_a_leaving_replica() -> list[Change]:
 
 
 def _repoints_only_read_replicas() -> list[Change]:
-    """A semi-sync replica that missed a failover keeps replicating from the old primary."""
+    """A semi-sync replica that missed a failover stays with the old primary: neither manager nor keeper acts."""
     original = auto_repair.replicas_to_repoint
 
     def read_replicas(term: Any, *arguments: Any) -> tuple[str, ...]:
         return tuple(name for name in original(term, *arguments) if name in {m.name for m in term.read_replicas})
 
-    return everywhere(original, read_replicas)
+    return [*everywhere(original, read_replicas), (missed_failover, "missed_term", lambda *arguments: None)]
 
 
 def _quorum_one_too_small() -> list[Change]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import ServerFacts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
@@ -97,6 +98,11 @@ def facts(world: World, server: Server) -> ServerFacts:
         returns=data.rejoin_states,
         promotions=tuple(row for row in data.terms if row.inherited),
     )
+
+
+def clone_progress(server: Server) -> Progress:
+    """Return the result of ``clone.facts.read_progress``."""
+    return Progress(COMPLETED, str(server.cloned_at), "a donor") if server.cloned_at else Progress()
 
 
 def sample(world: World, server: Server) -> Sample:

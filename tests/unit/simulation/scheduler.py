@@ -11,7 +11,7 @@ import concurrent.futures
 import heapq
 import itertools
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -20,6 +20,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import 
 START = 1000.0
 EPOCH = 1_800_000_000.0
 """The wall clock at the monotonic time 0."""
+_POLL = 0.02
 
 
 class Process:
@@ -107,6 +108,16 @@ class Scheduler:
         task.branch = outer
         self.spend(min(longest, within))
         return outcome
+
+    def in_background(self, function: Callable[[], Any], name: str = "") -> concurrent.futures.Future[Any]:
+        """Replace ``server.pool.in_background``."""
+        return Executor(self, self.process).submit(function)
+
+    def wait(self, futures: Iterable[concurrent.futures.Future[Any]], timeout: float) -> None:
+        """Replace ``concurrent.futures.wait``."""
+        ends, awaited = self.now + timeout, list(futures)
+        while self.now < ends and not all(future.done() for future in awaited):
+            self.sleep(_POLL)
 
     def spawn(self, process: Process, work: Callable[[], None]) -> None:
         task = _Task(process)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -10,6 +11,7 @@ import itertools
 import os
 import random
 import sys
+import threading
 import time
 import types
 import uuid
@@ -18,7 +20,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy, progress
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     compare,
@@ -123,11 +125,17 @@ def _time_and_chance(world: World) -> Iterator[Change]:
 
 
 def _network(world: World) -> Iterator[Change]:
-    def connect(name: str, host: str, *_port_and_login: Any, within: float, **_options: Any) -> Connection:
-        return Connection(world, name, host, within)
+    def connect(name: str, host: str, *_port_and_login: Any, within: float, **options: Any) -> Connection:
+        return Connection(world, name, host, within, batches=options.get("batches", False))
+
+    def no_thread(*_arguments: Any, **options: Any) -> None:
+        raise NotImplementedError(f"a real thread would run outside virtual time: {options}")
 
     yield session.Session, "connect", staticmethod(connect)
     yield from everywhere(pool.in_parallel, world.scheduler.in_parallel)
+    yield from everywhere(pool.in_background, world.scheduler.in_background)
+    yield concurrent.futures, "wait", world.scheduler.wait
+    yield from everywhere(threading, types.SimpleNamespace(**{**vars(threading), "Thread": no_thread}))
     # The world keeps a lock alive while its holder can reach the server.
     yield locks.Locks, "_keep_alive", lambda self: None
 
@@ -142,6 +150,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(read.read_state, lambda c: readings.state(world, c.server, c.name))
     yield from query(facts.read_facts, lambda c: readings.facts(world, c.server))
     yield from query(applier.read_activity, lambda c: ApplierActivity(gtid_set(c.server.data.executed)))
+    yield from query(clone_facts.read_progress, lambda c: readings.clone_progress(c.server))
     # Not simulated: filters, XA, events, long transactions, full disks, routing, and a clone in progress.
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
     yield from query(xa.in_use, lambda c: False)
@@ -150,7 +159,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(client_sessions.clients, lambda c: [])
     yield from query(disk_full.binlog_waits_for_space, lambda c: False)
     yield from query(keeper_report.read, lambda c: ())
-    yield from query(clone_facts.read_progress, lambda c: progress.Progress(source=progress.LOCAL))
+    yield from query(clone_facts.is_alive, lambda c: False)
     dialect = types.SimpleNamespace(semi_sync_variable=str)
     yield from everywhere(session.get_dialect, lambda connection, within: dialect)
     yield from everywhere(
@@ -167,6 +176,10 @@ def _files(world: World, storage: Storage, directory: str) -> Iterator[Change]:
     yield rewind, "save_binlog_tail", lambda *arguments: None
     yield from everywhere(compare.compare, storage.compare)
     yield from everywhere(copy.clone, storage.clone)
+    yield copy, "prepare", storage.prepare_clone
+    yield copy, "from_donor", storage.clone_statement
+    yield copy, "finish", lambda *arguments, within: None
+    yield copy, "protect_failed_recipient", lambda *arguments, within: None
     yield follow, "_process_began", storage.process_began
     yield config, "GROUP_CONFIG_PATH", os.path.join(directory, "group.json")
 

@@ -14,6 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.tail impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transactions import (
     Transaction as LoggedTransaction,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare, record
@@ -21,6 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.plan impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind import ArchiveSettings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.stopped_server import ServerPaths
 
+from . import readings
 from .connection import Connection
 from .database_host import DatabaseHost
 from .mysqld import RUNNING, Data, Server, Transaction, gtid_set
@@ -28,6 +30,7 @@ from .safety import Violation
 from .world import World
 
 CLONE_SECONDS = 2.0
+_WITHIN = 10.0
 
 
 class Storage:
@@ -91,29 +94,50 @@ class Storage:
         return made
 
     def compare(self, directory: str, returning: Connection, primary: Connection) -> Any:
-        same = primary.call(lambda: set(returning.server.data.log) <= set(primary.server.data.log), 10.0)
+        same = primary.call(lambda: set(returning.server.data.log) <= set(primary.server.data.log), _WITHIN)
         verdict = compare.EQUAL if same else compare.DIFFERENT
         return types.SimpleNamespace(verdict=verdict, why=f"the rows are {verdict}", for_good=False)
 
+    def prepare_clone(
+        self, recipient: Connection, uuid: str, donor: Connection, *_login: Any, **_options: Any
+    ) -> PreparedClone:
+        if recipient.server.replica_active:
+            raise HaError("still_acknowledges", f"cannot clone into {recipient.name}: it is a semi-sync replica")
+        recipient.execute("STOP REPLICA", within=_WITHIN)
+        return PreparedClone(donor.name, readings.clone_progress(recipient.server).began)
+
+    def clone_statement(self, recipient: Connection, donor: tuple[str, int], *_login: Any, **_options: Any) -> Any:
+        def run() -> Any:
+            self._world.scheduler.sleep(CLONE_SECONDS)
+            self._replace_data(recipient, self._world.servers[donor[0]])
+            return types.SimpleNamespace(refused=None)
+
+        return types.SimpleNamespace(run=run)
+
     def clone(self, recipient: Connection, uuid: str, donor: Connection, *_login: Any, **options: Any) -> None:
+        clock = self._world.scheduler
+        self.prepare_clone(recipient, uuid, donor)
+        clock.sleep(CLONE_SECONDS)
+        options["progress"]()
+        self._replace_data(recipient, donor.server)
+        ends = clock.now + options["restart_within"]
+        while recipient.server.status != RUNNING and clock.now < ends:
+            clock.sleep(0.5)
+        options["reconnect"]()
+
+    def _replace_data(self, recipient: Connection, donor: Server) -> None:
         """Replace the recipient's data at one moment, and restart it. A clone that fails before has changed nothing."""
         world, server = self._world, recipient.server
-        world.scheduler.sleep(CLONE_SECONDS)
-        options["progress"]()
-        recipient.call(lambda: None, 10.0)
-        if not world.answers(server.name, donor.server):
+        recipient.call(lambda: None, _WITHIN)
+        recipient.close()
+        if not world.answers(server.name, donor):
             raise HaError("clone_failed", f"{server.name} lost the connection to {donor.name}")
-        copy = Data(donor.server.data.log[: donor.server.data.committed])
         world.note(server.name, f"is cloned from {donor.name}")
         world.safety.discard(server, server.transactions, "the clone")
         self._hosts[server.name].stop(cleanly=True)
-        server.data, server.channel, server.cloned_at = copy, None, world.scheduler.wall()
+        server.data, server.channel = Data(donor.data.log[: donor.data.committed]), None
+        server.cloned_at = world.scheduler.wall()
         self._hosts[server.name].start()
-        ends = world.scheduler.now + options["restart_within"]
-        while server.status != RUNNING and world.scheduler.now < ends:
-            world.scheduler.sleep(0.5)
-        recipient.close()
-        options["reconnect"]()
 
     def process_began(self, pid_file: str) -> float:
         return self._server(os.path.dirname(pid_file)).started_at

@@ -32,10 +32,8 @@ def test_hundred_thousand_generated_histories() -> None:
 
 @pytest.mark.parametrize("kind", ["isolate", "power_off"])
 def test_city_of_the_primary_comes_back(kind: str) -> None:
-    """db2 may have applied commits that only db1 sent it. Only an operator's rejoin removes those."""
     ended = history.run(written(FIVE_IN_THREE_CITIES, 2, Fault(kind, value="city", lasts=12)))
-    assert (ended.failure, ended.promotions) == ("", 1), ended.describe()
-    assert set(ended.actions) <= {"rejoin db2"}, ended.describe()
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ()), ended.describe()
 
 
 def test_another_city_comes_back_without_a_failover() -> None:
