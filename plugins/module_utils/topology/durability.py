@@ -37,6 +37,14 @@ of the k, but takes any that is smaller than the new one (``AckContainer::minAck
 509). Only those two replicas are then certain to have them.
 """
 
+MAX_GROUP_SIZE = 9
+"""The most members that Group Replication allows."""
+
+
+def majority(size: int) -> int:
+    """Return the smallest number that is more than half of ``size``."""
+    return size // 2 + 1
+
 
 def guaranteed_copies(k: int) -> int:
     """Return the number of relay logs that certainly have an acknowledged transaction."""
@@ -58,7 +66,7 @@ def freeze_required(n: int, k: int) -> int:
 
 def locks_required(n: int, k: int) -> int:
     """Return the number of advisory locks that exclude a second run: at least ``freeze_required``, and a majority."""
-    return max(freeze_required(n, k), n // 2 + 1)
+    return max(freeze_required(n, k), majority(n))
 
 
 def witnesses_required(n: int, k: int) -> int:
@@ -174,6 +182,16 @@ def assess_durability(
         acknowledgement=acknowledgement,
         levels=tuple(levels),
     )
+
+
+def missing_reserve(n: int, k: int, connected: int) -> str:
+    """Return a warning if exactly k replicas acknowledge, otherwise an empty string.
+
+    :param connected: the semi-sync replicas that are connected to the primary.
+    """
+    if min(n, connected) != k:
+        return ""
+    return f"no reserve: k={k} with {k} acknowledging, so the loss of one more semi-sync replica blocks writes"
 
 
 def availability_risks(term: TermRow) -> Iterator[str]:

@@ -8,7 +8,7 @@ from typing import Any, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
 from .diagnose import Diagnosis, ServerVerdict
-from .durability import DurabilityStatement
+from .durability import DurabilityStatement, missing_reserve
 
 
 def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
@@ -100,6 +100,9 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
         for level in diagnosis.durability.levels:
             answer = "survived without loss" if level.survived else f"NOT survived ({level.shortfall})"
             lines.append(f"  loss of the primary's {level.level}: {answer}")
+    primary = observation.states.get(diagnosis.primary or "")
+    if term and primary and (warning := missing_reserve(term.n, term.k, primary.semi_sync.clients)):
+        lines.append(f"  {warning}")
     lines += [f"  ! {reason}" for reason in diagnosis.reasons]
     return lines
 

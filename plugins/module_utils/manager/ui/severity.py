@@ -11,6 +11,7 @@ import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...coerce import mapping, real, utc
+from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
 from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED
@@ -368,6 +369,9 @@ def _failover_reasons(cluster: Fields, any_out_of_service: bool) -> Iterator[str
         yield f"No failover until then: a new primary would have {n - 1:g} semi-sync replicas and need {k:g}."
     else:
         yield from [f"A failover would be refused now: {'; '.join(obstacles)}."] if obstacles else []
+    connected = real(cluster.get("semi_sync_clients"))
+    if n and k and connected and (warning := missing_reserve(int(n), int(k), int(connected))):
+        yield f"There is {warning}."
     yield from (f"Risk: {risk}." for risk in sentences(failover.get("risks")))
 
 
