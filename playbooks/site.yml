@@ -149,6 +149,19 @@
     - name: Skip what check mode cannot predict
       ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
+    # The cluster is deployed by now, so the planner only warns.
+    - name: Warn of the losses that the layout does not survive
+      when: inventory_hostname == ansible_play_hosts_all[0]
+      block:
+        - name: Compute the effect of each loss
+          ansible.builtin.include_tasks: tasks/layout.yml
+      rescue:
+        - name: Warn that the layout was not checked
+          ansible.builtin.debug:
+            msg: >-
+              The layout was not checked, for the reason above. The deployment is not affected. Fix it, and run the
+              playbook lossless.mysql_ha.layout.
+
     - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml

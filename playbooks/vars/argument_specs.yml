@@ -14,6 +14,9 @@ argument_specs:
   status:
     short_description: Show the cluster status
     options: {}
+  layout:
+    short_description: Show which losses of a host, zone or city the inventory survives
+    options: {}
   switchover:
     short_description: Switch over to a new primary (planned)
     options:

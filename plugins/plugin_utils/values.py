@@ -19,6 +19,7 @@ import yaml
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..module_utils.refusal import is_operator_name
+from ..module_utils.topology.places import parse_milliseconds
 
 Parser = Callable[[Any], Any]
 
@@ -135,6 +136,14 @@ def seconds(value: Any) -> float:
         raise InvalidValue(expected) from error
     if found < 0:
         raise InvalidValue(expected)
+    return found
+
+
+def milliseconds(value: Any) -> float:
+    """Parse a round-trip time, which may have a unit."""
+    found = parse_milliseconds(value)
+    if found is None:
+        raise InvalidValue("a time from 0 to 60 s, such as 25 ms")
     return found
 
 

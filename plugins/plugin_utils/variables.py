@@ -94,6 +94,7 @@ _MEMBERS = values.mappings(
     replication_delay=_DELAY,
     never_promote=values.yes_no,
 )
+_ROUND_TRIPS = values.mappings("between", "rtt", between=values.list_of(values.label), rtt=values.milliseconds)
 
 WRITE_PORT = 3307
 
@@ -134,6 +135,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
     "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory"), "disk"),
     "mysql_ha_survive": Variable(values.names(values.one_of("host", "zone", "city")), ["host"]),
+    "mysql_ha_round_trips": Variable(_ROUND_TRIPS, []),
     "mysql_ha_first_primary": Variable(values.text),
     "mysql_ha_restart_primary": Variable(values.yes_no, False),
     # for one run

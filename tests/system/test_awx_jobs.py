@@ -80,7 +80,7 @@ def test_backups(tower):
 
 
 def test_maintenance_jobs(tower):
-    for job in ("site", "upgrade", "change_passwords", "manager", "consistency_service"):
+    for job in ("layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
 
 

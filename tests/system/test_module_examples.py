@@ -94,7 +94,7 @@ def test_routine_operation_examples(runner):
     runner.shell(runner.db3, "rm -rf /srv/copies; install -d -o mysql /srv/copies")
     runner.run(
         *(play(db1, module) for module in ("account", "vip", "port_check")),
-        *(play(CONTROL, module) for module in ("topology_info", "consistency", "member")),
+        *(play(CONTROL, module) for module in ("topology_info", "layout_info", "consistency", "member")),
         play(CONTROL, "clone", 3),
     )
     runner.sql(db1, f"DROP USER lossless_repl_4711@'{runner.network}.%'")

@@ -1,0 +1,3 @@
+---
+- name: Plan the layout
+  ansible.builtin.import_playbook: lossless.mysql_ha.layout
