@@ -46,6 +46,8 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
         backups      None if no backup host is configured, or {asked_at, known_at (when the catalogue was received),
                      trouble (why the last request failed, or ""), catalogue (the backup host's response: ``as_json``
                      of ``backup/catalogue.py``; None: none yet)}
+        layout       the options of ``mysql_layout_info``, for ``mysql-ha layout``; acknowledgements is the configured
+                     k, or 0
         last_recovery   an entry of recoveries(), or None; a member operation appears only while it runs
         updated_at }}
 

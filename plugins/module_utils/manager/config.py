@@ -61,7 +61,7 @@ class ClusterConfig:
 
     ``never``: members that are never promoted. ``preferred_zone``: the zone whose members are elected first.
     ``wake_after``: seconds of write outage before the status becomes CRITICAL. ``survey_every``: seconds between two
-    full checks (``full_check.py``); 0 disables them.
+    full checks (``full_check.py``); 0 disables them. ``layout``: what only the layout planner reads.
     """
 
     name: str
@@ -85,6 +85,7 @@ class ClusterConfig:
     backups: Optional[BackupHost] = None
     innodb_cluster: bool = False
     other_city: str = AUTOMATIC
+    layout: Mapping[str, Any] = dataclasses.field(default_factory=dict, hash=False)
 
     @property
     def candidates(self) -> tuple[Member, ...]:
@@ -158,7 +159,14 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "survey_every": (NUMBER, 300.0),
     "backups": (dict, {}),
     "innodb_cluster": (bool, False),
+    "layout": (dict, {}),
 }
+_LAYOUT: Mapping[str, tuple[Kind, Any]] = {
+    "acknowledgements": (int, 0),
+    "managers": (list, None),
+    "round_trips": (list, []),
+}
+_LOCATION: Mapping[str, tuple[Kind, Any]] = dict.fromkeys(("host", "zone", "city"), (str, ""))
 _MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {**MEMBER_OPTIONAL, "never": (bool, False)}
 _REPLICATION_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "user_prefix": (str, "lossless_repl_"),
@@ -296,7 +304,20 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
         survey_every=float(values["survey_every"]),
         backups=_backups(document, (*place, "backups"), values["backups"]),
         innodb_cluster=values["innodb_cluster"],
+        layout=_layout(document, (*place, "layout"), values["layout"]),
     )
+
+
+def _layout(document: Document, place: KeyPath, entry: Any) -> dict[str, Any]:
+    """Check only the types. ``mysql-ha layout`` reports a wrong place or time, which must not stop the manager."""
+    values = document.fields(entry, place, {}, _LAYOUT)
+    for number, manager in enumerate(values["managers"] or ()):
+        document.fields(manager, (*place, "managers", number), {"name": str}, _LOCATION)
+    for number, trip in enumerate(values["round_trips"]):
+        with_unit = isinstance(trip, dict) and isinstance(trip.get("rtt"), str)
+        kinds = {"between": list, "rtt": str if with_unit else NUMBER}
+        document.fields(trip, (*place, "round_trips", number), kinds, {})
+    return values
 
 
 def _timing(document: Document, place: KeyPath, values: Mapping[str, Any], top: Mapping[str, Any]) -> Timing:

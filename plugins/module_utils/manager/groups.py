@@ -15,6 +15,7 @@ from ..server.state import FAILED, NoAnswer
 from . import readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig
+from .status import layout_options
 
 POLL_INTERVAL = 1.0
 TIMEOUT = 2.0
@@ -52,6 +53,7 @@ def entry(config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float) 
         "failover": {"possible": found.tolerates > 0},
         "members": {each.name: _member(each, snapshot) for each in found.rows},
         "group": {"status": found.state, "tolerates": found.tolerates, "shell": status.as_shell(found)},
+        "layout": layout_options(config),
         "updated_at": now,
     }
 

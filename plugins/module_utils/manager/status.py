@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
-from ..server.state import Observation
+from ..server.state import Observation, TermRow
 from . import readiness
 from .config import ClusterConfig
 from .failover_dry_run import simulate_failover
@@ -73,7 +73,37 @@ def cluster_status(
         },
         "last_recovery": last,
         "backups": backups,
+        "layout": layout_options(view.config, term),
         "updated_at": view.updated_at,
+    }
+
+
+def layout_options(config: ClusterConfig, term: Optional[TermRow] = None) -> dict[str, Any]:
+    """Return the layout planner's input. As in a failover, a restriction in the membership record applies too."""
+    recorded = {m.name: m for m in term.members} if term else {}
+    return {
+        "managers": None,
+        "round_trips": [],
+        "acknowledgements": 0,
+        **config.layout,
+        "servers": [
+            {
+                "name": m.name,
+                "host": m.host,
+                "zone": m.zone,
+                "city": m.city,
+                "priority": m.priority,
+                "acknowledges": m.acknowledges and not recorded.get(m.name, m).read_replica,
+                "replication_delay": m.replication_delay,
+                "never_promote": m.never_promote or recorded.get(m.name, m).never_promote,
+            }
+            for m in config.members
+        ],
+        "lower_k": config.lower_k,
+        "other_city": config.other_city,
+        "preferred_zone": config.preferred_zone,
+        "never": list(config.never),
+        "innodb_cluster": config.innodb_cluster,
     }
 
 

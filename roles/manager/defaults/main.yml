@@ -8,9 +8,12 @@ manager_clusters:
   - name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
     members: "{{ query('lossless.mysql_ha.members') }}"
     acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
-    lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
+    lower_k: >-
+      {{ 'to_remaining' if lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') == 'to_remaining'
+         else lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').lower_k | default('never') }}
     block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
     innodb_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') }}"
+    layout: "{{ lookup('lossless.mysql_ha.layout', for_manager=true) }}"
 manager_cluster_defaults: {}
 manager_forget_clusters: true
 

@@ -118,9 +118,11 @@ def test_invalid_value_is_reported_with_its_line(changes: dict[str, Any], mark: 
 
 
 def test_every_key_is_documented() -> None:
-    text = (Path(__file__).resolve().parents[3] / "docs" / "manager.md").read_text()
+    docs = Path(__file__).resolve().parents[3] / "docs"
+    text = (docs / "manager.md").read_text()
+    layout = (docs / "layouts.md").read_text().split("### Manager configuration")[1]
     documented = set()
-    for line in text.split("## Configuration")[1].split("## What it costs")[0].splitlines():
+    for line in (text.split("## Configuration")[1].split("## What it costs")[0] + layout).splitlines():
         if line.startswith("|"):
             documented |= set(re.findall(r"`([^`]+)`", line.split("|")[1]))
     known = set(config.MEMBER_REQUIRED)

@@ -24,6 +24,9 @@ INVENTORY: dict[str, Any] = {
     "mysql_ha_manager_password": "canary-manager",
     "mysql_ha_replication_password": "canary-replication",
     "ansible_managed": "managed",
+    "inventory_hostname": "ha1",
+    "groups": {"all": ["ha1"]},
+    "hostvars": {"ha1": {"inventory_hostname": "ha1", "mysql_ha_city": "Oslo"}},
 }
 
 
@@ -64,10 +67,25 @@ def test_one_cluster_comes_from_the_inventory() -> None:
             "lower_k": "to_remaining",
             "block_budget": 2.0,
             "innodb_cluster": False,
+            "layout": {
+                "acknowledgements": 1,
+                "round_trips": [],
+                "managers": [{"name": "ha1", "host": "ha1", "zone": "", "city": "Oslo"}],
+            },
         }
     ]
     assert (found["tick"], found["dry_run"], found["token"]) == (0.5, False, "")
     assert found["listen_address"] == "127.0.0.1" and found["listen_port"] == 8306
+
+
+def test_lower_k_of_the_cluster_defaults_applies_to_the_inventory_cluster() -> None:
+    assert settings()["clusters"][0]["lower_k"] == "never"
+    assert settings(manager_cluster_defaults={"lower_k": "to_remaining"})["clusters"][0]["lower_k"] == "to_remaining"
+
+
+def test_invalid_location_of_a_manager_does_not_prevent_its_deployment() -> None:
+    (cluster,) = settings(hostvars={"ha1": {"city": False}})["clusters"]
+    assert cluster["layout"] == {"acknowledgements": 1, "round_trips": []}
 
 
 def test_cluster_keys_override_role_defaults() -> None:

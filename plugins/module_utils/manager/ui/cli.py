@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""``mysql-ha``, the manager's CLI. It queries the manager and prints the response; it makes no decisions."""
+"""``mysql-ha``, the manager's CLI. It queries the manager and prints the response; it decides no action."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TextIO
 
 from ...coerce import mapping, real, sequence, utc
 from ...errors import HaError
+from ..layout import plan_cluster
 from . import backup_status, client, formatting, severity, terminal
 
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
@@ -125,6 +126,9 @@ def parser() -> argparse.ArgumentParser:
     command.add_argument("cluster", nargs="?", metavar="CLUSTER")
     command = add("explain", "show what the manager would do if the primary failed now (failover dry run)")
     command.add_argument("cluster", metavar="CLUSTER")
+    command = add("layout", "show which losses of a host, zone or city the cluster survives, and what a commit costs")
+    command.add_argument("cluster", metavar="CLUSTER")
+    command.add_argument("--k", type=_positive, metavar="N", help="plan for this k (default: the cluster's)")
     command = add("check-config", "validate a configuration file")
     command.add_argument("file", nargs="?", metavar="FILE")
     return root
@@ -259,6 +263,11 @@ class Commands:
     def explain(self) -> Answer:
         response = self._manager.get("api", "explain", self._options.cluster)
         return response, terminal.explained(response, self._pen), DONE
+
+    def layout(self) -> Answer:
+        name = self._options.cluster
+        plan = plan_cluster(name, self._manager.get("api", "clusters", name), self._options.k)
+        return plan, "".join(f"{terminal.clean(line) if line else ''}\n" for line in plan["summary"]), DONE
 
     def _change(self, what: str, fields: Mapping[str, Any]) -> Any:
         where = ("clusters", self._options.cluster) if self._options.cluster else ()
