@@ -9,6 +9,7 @@ minor_changes:
   - Failover and switchover need fewer round trips, and the manager's failover does not wait for a second lost member.
   - The playbook ``continue_alone`` resumes writes in one of two cities, on a named operator's decision.
   - On a deployed cluster, ``site`` leaves out unreachable hosts and names them, instead of stopping at the first.
+  - The keeper reports ``lease_too_short`` if commits take too long for the lease, and the manager's failover deadlines follow the measured round trip.
 bugfixes:
   - The manager registers an old primary that is still in ``offline_mode``, and finishes an interrupted registration.
   - An interrupted failover is completed although the old primary has come back writable, if it cannot commit.

@@ -8,6 +8,7 @@ requests it; that commit may block forever. Both store their results in ``LocalS
 from __future__ import annotations
 
 import abc
+import collections
 import dataclasses
 import threading
 from typing import Any, Callable, Mapping, Optional
@@ -43,6 +44,7 @@ global read lock would outlive its connection, and one more every half minute wo
 """
 
 _WARM_EVERY = 5.0
+_TIMED_COMMITS = 20
 
 
 class SharedState:
@@ -77,6 +79,7 @@ class LocalState(SharedState):
         self._beat: Optional[Beat] = None
         self._trouble: dict[str, str] = {}
         self._order: Optional[int] = None
+        self._commit_times: collections.deque[float] = collections.deque(maxlen=_TIMED_COMMITS)
 
     def put_seen(self, seen: LocalStatus) -> None:
         with self._condition:
@@ -99,6 +102,15 @@ class LocalState(SharedState):
             self._trouble.pop("heartbeat", None)
         self._wake()
 
+    def put_commit_time(self, seconds: float) -> None:
+        with self._condition:
+            self._commit_times.append(seconds)
+
+    def fastest_commit(self) -> float:
+        """Return the shortest of the last heartbeat commits: the round trip to the replicas, and their fsync."""
+        with self._condition:
+            return min(self._commit_times) if len(self._commit_times) == _TIMED_COMMITS else 0.0
+
     def put_error(self, thread_name: str, text: str) -> None:
         with self._condition:
             self._trouble[thread_name] = text
@@ -113,6 +125,7 @@ class LocalState(SharedState):
         with self._condition:
             if term != self._order:
                 self._order = term
+                self._commit_times.clear()
                 self._condition.notify_all()
 
     def wait_for_order(self, within: float) -> Optional[int]:
@@ -270,6 +283,7 @@ class HeartbeatWriter(Worker):
             session = self.session()
             sent_at = self._clock()
             schema.write_heartbeat(session, term, within=self._deadline)
+            self.local_state.put_commit_time(self._clock() - sent_at)
             row = session.one(_OWN_BEAT, within=self._deadline)
         except HaError as error:
             self.local_state.put_error("heartbeat", error.message)

@@ -83,6 +83,11 @@ class Timing:
         return self.lease + 1.0 + KERNEL_LATENESS
 
     @property
+    def commit_margin(self) -> float:
+        """Return how long a heartbeat's commit may take, so that one late heartbeat still does not end the lease."""
+        return self.lease - 2 * self.heartbeat_interval - self.tick
+
+    @property
     def doubt_after(self) -> float:
         """Return the age at which a lease is overdue, because a heartbeat was missed."""
         return 2 * self.heartbeat_interval

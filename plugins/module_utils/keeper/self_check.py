@@ -63,14 +63,23 @@ def connect_test(open_session: Open) -> Callable[[], str]:
 
 
 class SelfCheck(Worker):
-    """``tests``: by name (``write_port``, ``health``), each returning why it failed, or ""."""
+    """``tests``: by name (``write_port``, ``health``), each returning why it failed, or "".
+
+    ``commit_margin``: see ``lease.Timing``.
+    """
 
     def __init__(
-        self, local_state: LocalState, open_session: Open, clock: Clock, tests: Mapping[str, Callable[[], str]]
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        clock: Clock,
+        tests: Mapping[str, Callable[[], str]],
+        commit_margin: float = math.inf,
     ) -> None:
         super().__init__("self-check", open_session, clock)
         self._local_state = local_state
         self._tests = tests
+        self._commit_margin = commit_margin
         self._due = dict.fromkeys(tests, -math.inf)
         self._failures = dict.fromkeys(tests, 0)
         self._failed: Mapping[str, str] = {}
@@ -79,7 +88,17 @@ class SelfCheck(Worker):
     def assess(self, status: Mapping[str, Any]) -> list[Problem]:
         """Take the loop's newest status, and return the problems."""
         self._status = status
-        return problems(status, self._failed)
+        return self._problems(status)
+
+    def _problems(self, status: Mapping[str, Any]) -> list[Problem]:
+        found, took = problems(status, self._failed), self._local_state.fastest_commit()
+        if took > self._commit_margin:
+            text = (
+                f"every commit takes at least {took:.2f} s, and the lease allows {self._commit_margin:.2f} s: one late"
+                " heartbeat disconnects the clients. Raise vip_lease, vip_failover_notice and the manager's silence"
+            )
+            found.append(Problem("lease_too_short", text, blocks_writes=False))
+        return found
 
     def run(self) -> None:
         while not self._local_state.wait_for_stop(PUBLISH_EVERY):
@@ -88,7 +107,7 @@ class SelfCheck(Worker):
                 continue
             self.run_tests(status)
             try:
-                keeper_report.publish(self.session(), problems(status, self._failed), within=TIMEOUT)
+                keeper_report.publish(self.session(), self._problems(status), within=TIMEOUT)
             except HaError:
                 # The observer polls the same server and reports the error.
                 continue

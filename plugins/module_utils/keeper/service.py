@@ -277,7 +277,7 @@ def _routing(settings: config.Config, local_state: heartbeat.LocalState) -> loop
         write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, log) if port else None,
         hook=HookRunner(settings.hook, clock, log) if settings.hook else None,
         replica=ReplicaMonitor(local_state, local, clock) if settings.health_port else None,
-        self_check=self_check.SelfCheck(local_state, local, clock, tests),
+        self_check=self_check.SelfCheck(local_state, local, clock, tests, settings.timing.commit_margin),
     )
 
 

@@ -34,6 +34,8 @@ from .policy import (
 
 BEFORE, AFTER = "before", "after"
 _LONGEST_PAUSE = 60.0
+ROUND_TRIPS_PER_STEP = 12
+"""The longest step of a failover, a TLS login and a poll, takes eight."""
 
 
 class FailOver(Protocol):
@@ -63,7 +65,7 @@ class Cause:
 
     ``quiet``: see ``failover.plan.Request``. ``term``: the current term. ``silent``: the primary is unreachable, so the
     failover does not wait for it. ``cut``: it is reachable, but partitioned from its replicas.
-    ``unreachable``: the members that failed their last polls.
+    ``unreachable``: the members that failed their last polls. ``round_trip``: the slowest answer to the last poll.
     """
 
     verdict: str = ""
@@ -75,6 +77,7 @@ class Cause:
     silent: bool = False
     cut: bool = False
     unreachable: tuple[str, ...] = ()
+    round_trip: float = 0.0
 
 
 def request_for(config: ClusterConfig, cause: Cause) -> Request:
@@ -83,7 +86,7 @@ def request_for(config: ClusterConfig, cause: Cause) -> Request:
         EMERGENCY,
         lower_k=config.lower_k,
         stall_timeout=config.stall_timeout,
-        deadline=config.effect_deadline,
+        deadline=max(config.effect_deadline, ROUND_TRIPS_PER_STEP * cause.round_trip),
         never=config.never,
         quiet=dict(cause.quiet),
         cut=cause.cut,

@@ -631,6 +631,12 @@ def _receives(mark: MemberState, term: TermRow, timing: Timing) -> bool:
     return _on(mark, term) and _quiet(mark) < timing.silence
 
 
+def slowest_answer(watched: ClusterState) -> float:
+    """Return how long the slowest reachable semi-sync replica took to answer the last poll, which is one round trip."""
+    marks = reachable_semi_sync_replicas(watched).values()
+    return max((m.answer.answered_at - m.answer.asked_at for m in marks), default=0.0)
+
+
 def quiet_heartbeat_counts(watched: ClusterState, timing: Timing) -> dict[str, int]:
     """Return ``Request.quiet``: the heartbeat count, by server_uuid, of each semi-sync replica past ``silence``."""
     return {

@@ -347,6 +347,7 @@ class Manager:
             silent=not cut,
             cut=cut,
             unreachable=tuple(name for name, mark in watched.marks.items() if mark.misses >= 2),
+            round_trip=verdict.slowest_answer(watched),
         )
         if act.dry_run:
             try:

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import dns_hook, hook, preflight, self_check
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keeper_report import Problem, findings
 
 
@@ -123,6 +124,17 @@ def test_a_failing_self_check_is_reported_from_its_third_time_on_until_it_passes
         check.run_tests(status)
         seen.append([problem.code for problem in check.assess(status)])
     assert seen == [[], [], ["health_check_down"], [], []]
+
+
+@pytest.mark.parametrize(
+    ("times", "codes"), [([0.5] * 20, ["lease_too_short"]), ([0.5] * 19, []), ([0.03] + [5.0] * 19, [])]
+)
+def test_lease_is_too_short_only_if_every_recent_commit_is_slow(times, codes):
+    state = LocalState(lambda: None)
+    for seconds in times:
+        state.put_commit_time(seconds)
+    check = self_check.SelfCheck(state, lambda: None, lambda: 0.0, {}, Timing().commit_margin)
+    assert [each.code for each in check.assess({"addresses": {}, "write_port": None, "hook": None})] == codes
 
 
 def test_only_a_blocking_problem_of_the_primary_is_an_outage():

@@ -285,3 +285,8 @@ def test_unreachable_hook_url_is_only_recorded(cluster: ClusterConfig, history: 
     recovery.run_after_hooks()
     recorded = history.entries()[0]["hooks"][0]
     assert not recorded["ok"] and recorded["message"] and "canary" not in recorded["message"]
+
+
+@pytest.mark.parametrize(("round_trip", "deadline"), [(0.025, 1.5), (0.25, 3.0)])
+def test_deadline_follows_the_measured_round_trip(cluster: ClusterConfig, round_trip: float, deadline: float) -> None:
+    assert recover.request_for(cluster, Cause(round_trip=round_trip)).deadline == deadline
