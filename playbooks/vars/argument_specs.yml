@@ -36,6 +36,20 @@ argument_specs:
         description: Whether to lower k when too few semi-sync replicas remain
         type: str
         choices: [never, to_remaining]
+  continue_alone:
+    short_description: Continue in one of two cities
+    options:
+      mysql_ha_continue_in:
+        description: The city that takes the writes
+        type: str
+        required: true
+      mysql_ha_decided_by:
+        description: Your name, to confirm that the other city takes no writes
+        type: str
+        required: true
+      mysql_ha_accept_data_loss:
+        description: Your name, to proceed although transactions may be lost
+        type: str
   rejoin:
     short_description: Rejoin the old primary as a replica
     options:

@@ -40,9 +40,9 @@ class Tower:
             quiet=True,
         )
         output = done.stdout.read()
-        assert done.status == "successful", f"{job}: {playbooks.end(output)}"
         assert not any(secret in output for secret in playbooks.secrets())
         self.ran.add(job)
+        assert done.status == "successful", f"{job}: {playbooks.end(output)}"
         return next(e for e in done.events if e["event"] == "playbook_on_stats")["event_data"]["artifact_data"]
 
 
@@ -60,6 +60,8 @@ def test_workflow_and_rulebook_jobs(tower):
     tower.launch("failover", mysql_ha_primary=tower.names[0])
     tower.cluster.hosts.revive()
     tower.launch("rejoin", mysql_ha_returning=tower.names[1])
+    with pytest.raises(AssertionError, match="unknown_city"):
+        tower.launch("continue_alone", mysql_ha_continue_in="Oslo", mysql_ha_decided_by="the test")
     tower.launch("consistency", mysql_ha_consistency_include="lossless_drill.account, lossless_drill.ledger")
 
 

@@ -59,6 +59,8 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_restart_primary": True,
     "mysql_ha_primary": "db2",
     "mysql_ha_accept_data_loss": "First Last, ticket 4711",
+    "mysql_ha_continue_in": "New York",
+    "mysql_ha_decided_by": "First Last, ticket 4712",
     "mysql_ha_lower_k": "to_remaining",
     "mysql_ha_expendable": ["db1", "db3"],
     "mysql_ha_returning": "db1",

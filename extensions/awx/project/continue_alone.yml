@@ -1,0 +1,3 @@
+---
+- name: Continue in one of two cities
+  ansible.builtin.import_playbook: lossless.mysql_ha.continue_alone
