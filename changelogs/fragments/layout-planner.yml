@@ -7,5 +7,5 @@ minor_changes:
     primary.
   - The playbook ``status`` and ``mysql-ha status`` say when only k semi-sync replicas acknowledge.
 bugfixes:
-  - The role ``manager`` no longer ignores ``lower_k`` in ``manager_cluster_defaults`` for the inventory's cluster. A manager
-    with that setting now lowers k in a failover, as documented.
+  - The role ``manager`` no longer ignores ``lower_k`` and ``block_budget`` in ``manager_cluster_defaults`` for the inventory's
+    cluster. A manager with ``lower_k`` there now lowers k in a failover, as documented.

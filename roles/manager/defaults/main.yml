@@ -11,7 +11,9 @@ manager_clusters:
     lower_k: >-
       {{ 'to_remaining' if lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') == 'to_remaining'
          else lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').lower_k | default('never') }}
-    block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
+    block_budget: >-
+      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').block_budget
+         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget')) }}
     innodb_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') }}"
     layout: "{{ lookup('lossless.mysql_ha.layout', for_manager=true) }}"
 manager_cluster_defaults: {}

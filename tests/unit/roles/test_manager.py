@@ -83,6 +83,10 @@ def test_lower_k_of_the_cluster_defaults_applies_to_the_inventory_cluster() -> N
     assert settings(manager_cluster_defaults={"lower_k": "to_remaining"})["clusters"][0]["lower_k"] == "to_remaining"
 
 
+def test_block_budget_of_the_cluster_defaults_applies_to_the_inventory_cluster() -> None:
+    assert settings(manager_cluster_defaults={"block_budget": 5})["clusters"][0]["block_budget"] == 5
+
+
 def test_invalid_location_of_a_manager_does_not_prevent_its_deployment() -> None:
     (cluster,) = settings(hostvars={"ha1": {"city": False}})["clusters"]
     assert cluster["layout"] == {"acknowledgements": 1, "round_trips": []}
