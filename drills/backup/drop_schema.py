@@ -23,6 +23,7 @@ _SCHEMA, _READER, _ROWS = "Drill_HR", "drill_hr_reader", 6_000
 _LOGIN = "/var/lib/lossless-mysql-ha-restored/copy/login.cnf"
 _SEARCHES = 10
 _DROPPED = re.compile(r"DROP DATABASE [^:]*?([0-9a-f-]{36}(?::\w+)?:\d+)")
+_COUNTER = re.compile(r"CREATE TABLE (?P<table>`[^`]+`).* AUTO_INCREMENT=(?P<next>\d+)")
 _TABLES = ("Dept", "emp", "`Audit, 100%`")
 _BEFORE_BACKUP = f"""
     CREATE DATABASE {_SCHEMA} CHARSET latin1 COLLATE latin1_german1_ci; USE {_SCHEMA};
@@ -84,6 +85,18 @@ def _observe(cluster: Cluster, primary: str, queries: tuple[str, ...]) -> set[st
     return {re.sub(r"CHARACTER SET \w+ (?=COLLATE)", "", line) for line in lines}
 
 
+def _with_logged_counters(lines: set[str]) -> set[str]:
+    """Give each table its lowest AUTO_INCREMENT counter. Values that a bulk insert only reserved are not logged."""
+    counters: dict[str, list[int]] = {}
+    tables = {line: found for line in lines if (found := _COUNTER.search(line))}
+    for found in tables.values():
+        counters.setdefault(found["table"], []).append(int(found["next"]))
+    return (lines - set(tables)) | {
+        line[: found.start("next")] + str(min(counters[found["table"]])) + line[found.end("next") :]
+        for line, found in tables.items()
+    }
+
+
 def _same(name: str, before: set[str], after: set[str]) -> Check:
     wrong = [
         *(f"lost: {line}" for line in sorted(before - after)),
@@ -130,7 +143,7 @@ def recover(cluster: Cluster, options: DrillOptions) -> Outcome:
         seconds = time.monotonic() - began
         checks += [
             _same("schema_rows", rows, _observe(cluster, primary, _CONTENTS)),
-            _same("schema_definitions", definitions, _observe(cluster, primary, _DEFINITIONS)),
+            _same("schema_definitions", _with_logged_counters(definitions), _observe(cluster, primary, _DEFINITIONS)),
             judge.table("nobody", "", _sql(cluster, primary, _LEFTOVERS)),
         ]
         return checks, {"rows": _ROWS, "seconds": round(seconds, 1)}
