@@ -14,6 +14,7 @@ from typing import Optional, Union
 
 from ..refusal import Reason
 from ..server.state import OFF, Observation, ServerState, TermRow
+from ..topology import reattachment
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,7 +80,17 @@ def judge_peers(
     if term is not None and term.primary_uuid != own_uuid:
         primary = observation.by_uuid(term.primary_uuid)
         if primary is not None and primary.term == term:
-            return Replica(term, primary)
+            doubt = _doubt(own_uuid, term, primary, observation)
+            if not doubt:
+                return Replica(term, primary)
+            return _or_unknown(
+                "primary_in_doubt",
+                f"cannot confirm that {primary.name} is the primary: {doubt}",
+                f"Bring the other members back, and find out which server has the last commits. {_RERUN_HINT}",
+                observation,
+                waited,
+                timeouts,
+            )
         return _or_unknown(
             "successor_does_not_answer",
             f"the primary of term {term.term} is unreachable",
@@ -111,6 +122,20 @@ def judge_peers(
     if term is not None and waited < timeouts.settle:
         return PollAgain("no other primary yet; a failover may be about to start")
     return StillPrimary(term)
+
+
+def _doubt(own_uuid: str, term: TermRow, primary: ServerState, observation: Observation) -> str:
+    """Return why the primary of the newest record may not be the one that serves, or an empty string.
+
+    Crash recovery can commit the record of a promotion that was never acknowledged. If the old primary has continued
+    meanwhile, the replicas of that record have its later transactions, and those were acknowledged.
+    """
+    registered = {member.server_uuid for member in term.acknowledgers}
+    for state in observation.states.values():
+        later = reattachment.of_other_primaries(state, term, primary)
+        if later and state.server_uuid in registered and not primary.writable:
+            return f"it is read-only, and its semi-sync replica {state.name} has {later}, which it lacks"
+    return reattachment.doubt(own_uuid, term, primary, observation.states.values(), locked=False)
 
 
 def _was_stopped(state: ServerState) -> bool:

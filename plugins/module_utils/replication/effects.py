@@ -248,6 +248,7 @@ class StepExecutor:
 
     # --- replicas ----------------------------------------------------------------------------------------------------
     def _do_Disarm(self, step: steps.Disarm, session: Session, state: ServerState, situation: Situation) -> None:
+        repoint.close_if_half_open(session, state, within=self._options.statement)
         seen = self._require_same_server(session, step.server_uuid)
         self._guard(bool(int(seen["super_read_only"])), session, "it is writable")
         semi_sync.disable_source(session, applier_may_wait=True, within=self._options.statement)
@@ -386,8 +387,9 @@ class StepExecutor:
             registered = {m.server_uuid for m in term.acknowledgers}
             self._guard(step.server_uuid in registered, session, "it is not registered")
         repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
-        semi_sync.set_acknowledge(session, True, within=self._options.statement)
+        # Stop first: after a kill, a running receiver with the setting enabled would look as if it acknowledged.
         repoint.stop_receiver(session, within=self._options.connect)
+        semi_sync.set_acknowledge(session, True, within=self._options.statement)
         repoint.start(session, within=self._options.statement)
         self._connected(session, situation)
         self._until(

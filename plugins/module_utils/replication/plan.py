@@ -30,6 +30,7 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
+from ..topology import reattachment
 from ..topology.durability import availability_risks
 from . import refusals, steps
 from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
@@ -232,7 +233,8 @@ class Planner:
         if why:
             # Before the first membership record the setting is kept. Afterwards the record decides.
             acknowledge = state.server_uuid in self.registered if self.term else state.semi_sync.replica_enabled
-            return steps.Repoint(state.name, state.server_uuid, self.primary.name, account, acknowledge, why)
+            step = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, acknowledge, why)
+            return self._refuse_to_undo_a_failover(state) or step
         return self._start_stopped_threads(state)
 
     def _start_stopped_threads(self, state: ServerState) -> Optional[Decision]:
@@ -242,8 +244,24 @@ class Planner:
             what for what, part in (("receiver", state.receiver), ("applier", state.applier)) if part.state == OFF
         ]
         if stopped:
-            return steps.StartThreads(state.name, state.server_uuid, " and the ".join(stopped))
+            step = steps.StartThreads(state.name, state.server_uuid, " and the ".join(stopped))
+            return self._refuse_to_undo_a_failover(state) or step
         return None
+
+    def _refuse_to_undo_a_failover(self, state: ServerState) -> Optional[Refusal]:
+        """Refuse to attach a semi-sync replica that a failover may have taken from this primary."""
+        running = state.receiver is not None and state.receiver.state != OFF
+        if self.term is None or (running and not self._wrong_source(state)):
+            return None
+        doubt = reattachment.doubt(state.server_uuid, self.term, self.primary, self.others, locked=True)
+        if not doubt:
+            return None
+        message = f"{state.name} may have been stopped by a failover from {self.primary.name}: {doubt}"
+        next_step = (
+            "Bring the other semi-sync replicas back. If you know that none of them was promoted, start replication"
+            f" from {self.primary.name} on {state.name} manually, then run again."
+        )
+        return Refusal((Reason("primary_in_doubt", message, {"member": state.name}, next_step),))
 
     def _set_delays(self, states: Iterable[ServerState]) -> Optional[Decision]:
         """Set SOURCE_DELAY. Never delay a registered semi-sync replica, or a rewound server that is unverified."""
@@ -684,6 +702,7 @@ class Planner:
             if not uuid:
                 continue
             own = uuid == self.primary.server_uuid
+            member = self._with_remaining_delay(member, uuid, state)
             rows.append(
                 dataclasses.replace(
                     member, server_uuid=uuid, acknowledges=member.acknowledges if own else uuid in uuids
@@ -694,6 +713,17 @@ class Planner:
         names = {m.name for m in leaving}
         rows = [m for m in rows if m.name not in names or m.server_uuid in uuids]
         return tuple(rows + leaving)
+
+    def _with_remaining_delay(self, member: Member, uuid: str, state: Optional[ServerState]) -> Member:
+        """Keep a member recorded as a delayed replica until its server is seen without the delay.
+
+        Otherwise the manager would register it with its delay, which would then count as a manual one, and stay.
+        """
+        recorded = next((m for m in self.term.read_replicas if m.server_uuid == uuid), None) if self.term else None
+        removed = state is not None and not (state.applier and state.applier.delay)
+        if recorded is None or not recorded.replication_delay or member.replication_delay or removed:
+            return member
+        return dataclasses.replace(member, replication_delay=recorded.replication_delay, read_replica=True)
 
     def _registered_uuid(self, name: str) -> str:
         members = self.term.members if self.term else ()

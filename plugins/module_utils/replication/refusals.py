@@ -195,7 +195,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
         yield _reason(
             "writable_stranger",
             f"{', '.join(other_writable)} is writable but is not the primary ({primary.name}: {primary.why})",
-            "Find out what was written there, fence it (SET GLOBAL super_read_only=ON), then run again.",
+            "Find out what was written there. Restart mysqld on it, so that it starts read-only, then run again.",
             writable=writable,
             primary=primary.name,
         )

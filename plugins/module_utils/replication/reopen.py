@@ -78,14 +78,17 @@ def _traces_of_a_promotion(situation: Situation, own: ServerState) -> str:
     """Describe transactions that originated on another member and reached a second one: evidence of a promotion.
 
     Read replicas are no evidence: they are re-pointed last, and one may be ahead since an earlier failover. Neither is
-    what a member kept from an old primary because it missed an earlier failover.
+    what a member kept from an old primary because it missed an earlier failover, which deregistered it.
     """
     read_replicas = {member.server_uuid for member in situation.term.read_replicas} if situation.term else set()
     uuids = {state.server_uuid for state in situation.observation.states.values()}
     uuids |= {member.server_uuid for member in situation.term.members} if situation.term else set()
+    registered = {member.server_uuid for member in situation.term.acknowledgers} if situation.term else set()
     promotions = situation.facts_of(own.name).promotions
     for state in situation.observation.states.values():
-        lacking = state.received - own.executed - lineage.abandoned(state.received, own.executed, promotions)
+        lacking = state.received - own.executed
+        if state.server_uuid not in registered:
+            lacking -= lineage.abandoned(state.received, own.executed, promotions)
         foreign = lacking.of(uuids - {own.server_uuid, state.server_uuid})
         if foreign and state.server_uuid not in read_replicas:
             return f"{state.name} has {foreign}, which {own.name} lacks"

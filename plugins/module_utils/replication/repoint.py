@@ -363,6 +363,7 @@ def repoint(
         ``not_applied``, ``relay_log_lost``, ``errant_transactions``.
     """
     deadline = Deadline(within)
+    close_if_half_open(session, state, within=deadline.left)
     require_same_read_only_server(session, state.server_uuid, within=deadline.left)
     before = stop_receiver(session, within=deadline.left)
     errant_gtids = errant(before.retrieved | before.executed)
@@ -441,6 +442,18 @@ def discard_relay_logs(session: Session, *, within: float) -> None:
     after = read_threads(session, within=deadline.left)
     if after.unapplied:
         raise _threads_error(session, after, "situation_changed", "the relay logs were not deleted", "Run again.")
+
+
+def close_if_half_open(session: Session, state: ServerState, *, within: float) -> None:
+    """Set super_read_only on a future replica that was observed with only read_only, and still is so.
+
+    A run leaves that state if it is killed while it opens a primary. No application can have written since.
+    """
+    if not state.read_only or state.super_read_only:
+        return
+    seen = session.one("SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.read_only AS read_only", within=within)
+    if str(seen["server_uuid"]).lower() == state.server_uuid and int(seen["read_only"]):
+        session.execute("SET GLOBAL super_read_only = ON", within=within)
 
 
 def require_same_read_only_server(session: Session, server_uuid: str, *, within: float) -> None:

@@ -69,6 +69,14 @@ def locks_required(n: int, k: int) -> int:
     return max(freeze_required(n, k), majority(n))
 
 
+def promotion_known_to(n: int, k: int) -> int:
+    """Return how many of the n semi-sync replicas have a new primary's first commit: itself, and those that ack it.
+
+    ``lower_k`` may have lowered k, but only to the number of the other replicas that the failover locked.
+    """
+    return 1 + max(guaranteed_copies(min(k, locks_required(n, k) - 1)), 1)
+
+
 def witnesses_required(n: int, k: int) -> int:
     """Return how many semi-sync replicas must confirm that there was no promotion before a restarted primary reopens.
 

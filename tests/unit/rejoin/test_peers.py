@@ -18,6 +18,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import
     beat,
     member,
     primary,
+    receiver,
     replica,
     term,
     uuid,
@@ -30,7 +31,7 @@ NOW = dataclasses.replace(term(4, 1, primary=4), term=3, revision=9)
 def test_member_missing_from_the_local_configuration_is_polled(monkeypatch: pytest.MonkeyPatch) -> None:
     """db4 was added later and is primary; db1's configuration lists only db2 and db3."""
     pool = Members([member(2), member(3)], Login("u"))
-    states = {f"db{n}": replica(NOW, n) for n in (2, 3)} | {"db4": primary(NOW, 4)}
+    states = {f"db{n}": replica(NOW, n, receiver=receiver(4)) for n in (2, 3)} | {"db4": primary(NOW, 4)}
     looks: list[tuple[str, ...]] = []
 
     def observe(*, within: float) -> Observation:

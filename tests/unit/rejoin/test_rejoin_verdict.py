@@ -24,7 +24,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     ServerState,
     TermRow,
 )
-from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import frozen, primary, replica, term, uuid
+from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
+    frozen,
+    primary,
+    receiver,
+    replica,
+    term,
+    uuid,
+)
 
 TIMEOUTS = PeerTimeouts(total=30, settle=3)
 OLD = term(4, 1)
@@ -49,7 +56,15 @@ def verdict_of(*answers: Answer, waited: float = 10.0) -> Verdict:
 
 def test_reachable_new_primary_decides_immediately() -> None:
     new = primary(NEW, 2)
-    assert verdict_of(peer(3, NEW), new, silent(4), waited=0.0) == Replica(NEW, new)
+    following = peer(3, NEW, receiver=receiver(2))
+    assert verdict_of(following, new, silent(4), waited=0.0) == Replica(NEW, new)
+
+
+def test_semi_sync_replica_does_not_return_to_a_primary_that_may_have_been_replaced() -> None:
+    answers = (primary(NEW, 2), silent(3), silent(4))
+    assert isinstance(verdict_of(*answers), PollAgain)
+    verdict = verdict_of(*answers, waited=30)
+    assert isinstance(verdict, Unknown) and verdict.reason.code == "primary_in_doubt"
 
 
 def test_one_peer_with_a_newer_term_causes_a_wait_for_its_primary() -> None:

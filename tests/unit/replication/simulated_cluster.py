@@ -345,9 +345,9 @@ class World:
 
     def _Acknowledge(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         self.counted_unverified |= self.returns.get(uuid(host.number)) in (PENDING, DIFFERENT, TO_BE_CLONED)
-        host.replica_enabled = True
-        yield
         host.receiver, host.replica_active = "OFF", False
+        yield
+        host.replica_enabled = True
         yield
         yield from self._start(host)
 

@@ -118,6 +118,27 @@ def test_manual_delay_is_kept_with_a_warning() -> None:
     assert any("s4 has a SOURCE_DELAY that is not in the inventory" in warning for warning in end.warnings)
 
 
+@pytest.mark.parametrize("role", [{}, READ])
+def test_delay_that_is_removed_while_the_replica_is_unreachable_is_removed_by_the_next_run(
+    role: dict[str, Any],
+) -> None:
+    world, _desired = converged(4, s4=DELAYED)
+    desired = inventory(4, s4=role)
+    world.hosts[4].silent = True
+    run(world, desired)
+    assert [(m.name, m.replication_delay) for m in world.row_of(world.p).read_replicas] == [("s4", 3600)]
+    world.hosts[4].silent = False
+    run(world, desired)
+    assert world.hosts[4].delay == 0
+    assert_desired_state(world, desired)
+
+
+def test_delay_is_removed_although_another_change_writes_the_record_first() -> None:
+    world, _desired = converged(5, 2, s5=DELAYED)
+    run(world, inventory(5, 1, s5=READ))
+    assert world.hosts[5].delay == 0
+
+
 def test_a_first_deployment_has_its_read_replicas() -> None:
     world, desired = World([Host(n) for n in (1, 2, 3, 4)], 1), inventory(4, s3=READ, s4=DELAYED)
     run(world, desired)

@@ -119,22 +119,25 @@ def test_replicated_transactions_of_another_member_count_as_a_promotion() -> Non
     assert codes(reopen.next_step(Situation(seen, situation.facts), desired)) == {"promotion_begun"}
 
 
-@pytest.mark.parametrize("missed_the_promotion", [True, False])
-def test_transactions_of_an_old_primary_block_reopen_only_on_a_member_of_this_term(missed_the_promotion: bool) -> None:
-    """s1 inherited s3:1-5 from the old primary s3. s4 has s3:6 too, which s3 sent to it but never acknowledged."""
+@pytest.mark.parametrize(("missed_the_promotion", "registered"), [(True, False), (False, False), (True, True)])
+def test_transactions_of_an_old_primary_block_reopen_unless_their_holder_missed_the_failover(
+    missed_the_promotion: bool, registered: bool
+) -> None:
+    """s1 inherited s3:1-5 from the old primary s3, and s4 has s3:6 too. If s4 is registered, s3 has continued since."""
     world, desired = restarted(3)
     situation = world.observe(desired)
     inherited = GtidSet.parse(f"{uuid(3)}:1-5")
+    members = tuple(dataclasses.replace(m, acknowledges=registered or m.name != "s4") for m in situation.term.members)
+    row = dataclasses.replace(situation.term, members=members, inherited=str(inherited))
     states = {
-        name: dataclasses.replace(state, executed=state.executed | inherited)
+        name: dataclasses.replace(state, executed=state.executed | inherited, term=row)
         for name, state in situation.observation.states.items()
     }
     of_this_term = GtidSet() if missed_the_promotion else states["s4"].executed
     states["s4"] = dataclasses.replace(states["s4"], executed=of_this_term | GtidSet.parse(f"{uuid(3)}:1-6"))
-    promotion = dataclasses.replace(situation.term, inherited=str(inherited))
-    facts = {**situation.facts, "s1": dataclasses.replace(situation.facts["s1"], promotions=(promotion,))}
+    facts = {**situation.facts, "s1": dataclasses.replace(situation.facts["s1"], promotions=(row,))}
     decision = reopen.next_step(Situation(dataclasses.replace(situation.observation, answers=states), facts), desired)
-    if missed_the_promotion:
+    if missed_the_promotion and not registered:
         assert isinstance(decision, steps.Arm)
     else:
         assert codes(decision) == {"promotion_begun"}

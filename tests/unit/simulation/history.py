@@ -8,7 +8,7 @@ import re
 import tempfile
 import traceback
 
-from . import known, seams
+from . import seams
 from .deployment import Deployment
 from .faults import Faults
 from .liveness import Liveness
@@ -88,10 +88,10 @@ def run(scenario: Scenario) -> History:
 
 
 def shrink(failed: History) -> History:
-    """Remove faults for as long as the same promise is broken, and not by a known defect instead."""
+    """Remove faults for as long as the same promise is broken."""
     faults = failed.scenario.faults
     for index in reversed(range(len(faults))):
         shorter = run(dataclasses.replace(failed.scenario, faults=faults[:index] + faults[index + 1 :]))
-        if shorter.code == failed.code and known.name_of(shorter.failure) == known.name_of(failed.failure):
+        if shorter.code == failed.code:
             return shrink(shorter)
     return failed

@@ -156,6 +156,14 @@ class Liveness:
             return
         if error.code in ("no_progress", "defect"):
             raise Violation("endless", f"without a fault: {error}")
+        if error.code == "may_be_acknowledged":
+            # The review finds no acknowledged transaction. If there is one, discarding it is a violation.
+            name, gtids = error.evidence["member"], error.evidence["gtids"]
+            self._follow(
+                (f"rejoin {name}, giving up its transactions", functools.partial(self._operator.rejoin, name, gtids)),
+                depth - 1,
+            )
+            return
         remedies = dict(
             remedy
             for reason in error.evidence.get("reasons", ())
@@ -175,6 +183,11 @@ class Liveness:
             for other in evidence["writable"]:
                 if self._world.servers[other].uuid != used:
                     yield f"restart {other}", self._deployment.databases[other].restart
+        elif code == "writable_stranger":
+            for other in set(evidence["writable"]) - {evidence["primary"]}:
+                yield f"restart {other}", self._deployment.databases[other].restart
+        elif code == "primary_offline":
+            yield f"restart {evidence['primary']}", self._deployment.databases[evidence["primary"]].restart
         elif code == "primary_follows":
             yield (
                 "STOP REPLICA on the primary",

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import run_operation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import run as rejoin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member as member_operations
@@ -129,10 +130,12 @@ class Operator:
 
         self._start(f"STOP REPLICA on {name}", run)
 
-    def rejoin(self, name: str) -> None:
+    def rejoin(self, name: str, given_up: str = "") -> None:
         def run() -> None:
             config, now = self._deployment.databases[name].config, self._world.scheduler.wall()
-            request = rejoin.Request(name, config.paths, config.archive_settings(name))
+            request = rejoin.Request(
+                name, config.paths, config.archive_settings(name), given_up=GtidSet.parse(given_up)
+            )
             rejoin.Rejoin(
                 self.members, LOGIN, request, self._desired(), ExecutionOptions(), check_only=False, now=now
             ).run()

@@ -3,12 +3,11 @@
 
 from __future__ import annotations
 
-import collections
 import dataclasses
 import multiprocessing
 from collections.abc import Iterable
 
-from . import history, known
+from . import history
 from .scenario import generate
 
 _DESCRIBED = 3
@@ -32,16 +31,14 @@ class Summary:
 
     @property
     def failures(self) -> list[Outcome]:
-        return [each for each in self.outcomes if each.failure and not known.name_of(each.failure)]
+        return [each for each in self.outcomes if each.failure]
 
     def __str__(self) -> str:
         outcomes, failures = self.outcomes, self.failures
-        defects = collections.Counter(known.name_of(each.failure) for each in outcomes)
         lines = [
             f"{len(outcomes)} histories: {sum(each.acknowledged for each in outcomes)} acknowledged transactions,"
             f" {sum(each.promotions for each in outcomes)} promotions,"
             f" {sum(each.needed_operator for each in outcomes)} needed an operator, {len(failures)} failed",
-            *(f"Known defect, {count} times: {name}" for name, count in defects.items() if name),
             *(f"Seed {each.seed}: {each.failure.splitlines()[0][:200]}" for each in failures[:100]),
         ]
         shown = [history.shrink(history.run(generate(each.seed))).describe() for each in failures[:_DESCRIBED]]

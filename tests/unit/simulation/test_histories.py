@@ -8,7 +8,7 @@ import os
 
 import pytest
 
-from . import history, known
+from . import history
 from .faults import Faults
 from .scenario import FAULTS, ROLES, Fault, generate, written
 from .search import search
@@ -63,11 +63,54 @@ def test_generator_covers_every_size_role_and_fault() -> None:
     assert {fault.kind for each in scenarios for fault in each.faults} == set(FAULTS) <= set(vars(Faults))
 
 
-def test_known_defects_are_still_reproducible() -> None:
-    def reproduces(name: str, at_change: int) -> bool:
-        scenario = known.DEFECTS[name].scenario
-        faults = (*scenario.faults[:-1], dataclasses.replace(scenario.faults[-1], at_change=at_change))
-        return known.name_of(history.run(dataclasses.replace(scenario, faults=faults)).failure) == name
+def test_interrupted_registration_of_an_old_primary_is_finished() -> None:
+    before = (Fault("crash", lasts=3), Fault("slow_applier", after=4))
+    for change in range(1, 40, 3):
+        ended = history.run(written("Ax Ay Az", 1, *before, Fault("kill_runs", "", after=5, at_change=change)))
+        assert not ended.failure, ended.describe()
 
-    fixed = [name for name in known.DEFECTS if not any(reproduces(name, change) for change in range(1, 40))]
-    assert not fixed, "remove them from known.py"
+
+@pytest.mark.parametrize(
+    ("places", "k", "faults", "promotions"),
+    [
+        pytest.param(
+            "Ax Ay Az",
+            1,
+            (Fault("slow_applier", "db2", lasts=9), Fault("slow_receiver", "db3", lasts=9), Fault("crash", lasts=12)),
+            1,
+            id="the replica that received most has applied least",  # openark/orchestrator#1312
+        ),
+        pytest.param(
+            "Ax Bx Cx",
+            1,
+            (Fault("slow_applier", "db3", lasts=20), Fault("crash", lasts=12, after=3)),
+            1,
+            id="the only semi-sync replica of the new primary lags",  # vitessio/vitess#20578
+        ),
+        pytest.param(
+            FIVE_IN_THREE_CITIES,
+            2,
+            (Fault("isolate", value="city", lasts=1),),
+            0,
+            id="a short interruption",  # patroni/patroni#2248
+        ),
+        pytest.param(
+            "Ax Ay Bx By",
+            2,
+            (Fault("isolate", value="city", lasts=15),),
+            0,
+            id="two cities with a manager each are separated",  # openark/orchestrator#172
+        ),
+    ],
+)
+def test_reported_situation_needs_no_operator(places: str, k: int, faults: tuple[Fault, ...], promotions: int) -> None:
+    ended = history.run(written(places, k, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", promotions, ()), ended.describe()
+
+
+def test_read_replica_that_is_ahead_does_not_delay_the_failover() -> None:
+    """It is near the primary, as in vitessio/vitess#20087. The status names the command that rejoins it."""
+    slow = (Fault("slow_receiver", "db2", lasts=6, after=5), Fault("slow_receiver", "db3", lasts=6, after=0.1))
+    faults = (Fault("change_role", "db4", "read replica"), *slow, Fault("crash", lasts=12))
+    ended = history.run(written("Ax Bx Cx Ay", 1, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("rejoin db4",)), ended.describe()

@@ -1,0 +1,14 @@
+---
+bugfixes:
+  - >-
+    mysql_replication, mysql_failover - a server that a killed run left with ``read_only`` but without
+    ``super_read_only`` can be made a replica. Every run used to stop there with "it is writable".
+  - >-
+    mysql_replication, mysql_member - a run that is killed while it enables semi-sync on a replica no longer leaves one
+    that seems to acknowledge but does not.
+  - >-
+    mysql_replication - a replication delay that is removed from the inventory while the replica is unreachable is
+    removed by the next run. The manager used to register that replica with its delay.
+  - >-
+    mysql_replication, mysql_rejoin - with three or more semi-sync replicas, one that a failover stopped is no longer
+    attached to the old primary while a promotion cannot be ruled out. The refusal is ``primary_in_doubt``.
