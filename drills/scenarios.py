@@ -52,7 +52,7 @@ LOCAL_CLIENTS = Inject("local_clients")
 """Started after a partition: their commits reach no replica, so only the old primary has them."""
 KILL, HANG, GONE = "mysqld_kill_no_restart", "hang", "host_gone"
 EMERGENCY_PHASES = ("observe", "lock", "freeze", "elect", "apply", "acknowledgers", "arm", "open", "term", "verify")
-"""Phases of a failover after a crash, in their order. The others need a hang, a switchover or read replicas."""
+"""Phases of a failover after a crash, in order. The others need a hang, a switchover, a lag or read replicas."""
 EMERGENCY_POINTS = tuple(point for point in POINTS if point.partition(":")[0] in EMERGENCY_PHASES)
 CUT_POINTS = ("freeze:after", "fence:before", "fence:after", "open:after")
 FLAPS = 3

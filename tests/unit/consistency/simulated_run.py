@@ -43,6 +43,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import observe
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import serially
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 
 STATEMENT = 0.01
 """Duration of a statement in seconds."""
@@ -205,7 +206,7 @@ class Node:
         )
 
 
-class Sim:
+class Sim(Batches):
     """A session."""
 
     def __init__(self, node: Node, user: str) -> None:

@@ -18,6 +18,7 @@ from drills.comeback import clone, judge, refused, report, rewind, run, workload
 from drills.comeback.judge import Check
 from drills.comeback.stage import failed_result
 from drills.disaster import run as disaster
+from drills.distance import run as distance
 from drills.group import run as group
 from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
@@ -223,6 +224,7 @@ def test_makefile_knows_the_drills() -> None:
         *unattended.DRILLS,
         *backup.DRILLS,
         *disaster.DRILLS,
+        *distance.DRILLS,
     }
     managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
     assert managed and set(managed[1].split()) == {*unattended.DRILLS, *disaster.DRILLS, "$(ROUTED_DRILLS)"}

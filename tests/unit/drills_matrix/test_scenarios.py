@@ -117,6 +117,7 @@ def test_only_the_procedure_is_asked_for_a_server_by_name() -> None:
 def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
     assert {point.partition(":")[0] for point in EMERGENCY_POINTS} == {point.partition(":")[0] for point in POINTS} - {
         "silence",
+        "catch_up",
         "fence",
         "prepare",
         "block",

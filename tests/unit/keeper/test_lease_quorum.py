@@ -125,17 +125,18 @@ def cases() -> list[tuple[int, int]]:
 @pytest.mark.parametrize(("n", "k"), cases())
 def test_no_later_time_is_confirmed_once_a_promotion_stopped_enough_receivers(n: int, k: int) -> None:
     """Check the safety argument for every set of receivers that a promotion may stop, whether they stay stopped or
-    replicate from the new primary. With one fewer stopped, the others do confirm, so the bound is tight.
+    replicate from the new primary. With n-k stopped, the others do confirm, so the bound is tight up to k=2.
     """
     names = [str(number) for number in range(n)]
     row = Membership(ME, 7, 9, k, frozenset(names))
     own = LocalSemiSync(NOW, dataclasses.replace(SAID, wait_count=k))
     required = freeze_required(n, k)
+    assert required > n - k
     for changes in ({"receiver": "OFF"}, {"source_uuid": OTHER}):
-        for size in (required - 1, required):
+        for size in range(n - k, required + 1):
             for frozen in itertools.combinations(names, size):
                 answers = [answer(name=u, server_uuid=u, **(changes if u in frozen else {})) for u in names]
-                assert (confirmation(row, own, answers) is None) == (size == required)
+                assert (confirmation(row, own, answers) is None) == (size > n - k)
 
 
 @given(

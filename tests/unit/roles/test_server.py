@@ -333,8 +333,9 @@ def test_rejoin_unit_is_retried_and_stops_with_the_server() -> None:
         assert line in text.splitlines()
 
 
-def test_pre_start_check_parses_rendered_config() -> None:
-    secrets = {f"server_{name}_password": f"{name} secret" for name in ("reconcile", "keeper", "replication")}
+@pytest.mark.parametrize("automatic_clone", [False, True])
+def test_pre_start_check_parses_rendered_config(automatic_clone: bool) -> None:
+    secrets = {f"server_{name}_password": f"{name} secret" for name in ("reconcile", "keeper", "replication", "clone")}
     members = [{"name": f"db{n}", "host": f"10.0.0.{n}", "port": 33062, "replication_port": 3306} for n in (1, 2)]
     text = render(
         "rejoin.json.j2",
@@ -346,6 +347,9 @@ def test_pre_start_check_parses_rendered_config() -> None:
         server_keeper_user="lossless_keeper",
         server_replication_user_prefix="lossless_repl_",
         server_archive_directory="/var/lib/lossless-mysql-ha/archive",
+        server_automatic_clone=automatic_clone,
+        server_clone_user="lossless_clone",
+        lookup=lambda plugin, name: {"mysql_ha_clone_bandwidth": 50}[name],
         **secrets,
         **GATE,
     )
@@ -353,6 +357,8 @@ def test_pre_start_check_parses_rendered_config() -> None:
     assert [member.name for member in found.peers] == ["db2"]
     assert found.timeouts.total == 30 and found.timeouts.settle == 3
     assert (found.login.password, found.keeper.password) == ("reconcile secret", "keeper secret")
+    assert ("clone secret" in text, found.clone is not None) == (automatic_clone, automatic_clone)
+    assert found.clone_bandwidth == (50 if automatic_clone else 0)
 
 
 def test_address_is_checked_before_the_server_id() -> None:
