@@ -34,7 +34,7 @@ ODD = (
         f VARCHAR(4) CHARSET cp932 DEFAULT X'ED40')""",
     """CREATE TABLE listed (c VARCHAR(9) PRIMARY KEY) CHARSET utf8mb4 PARTITION BY LIST COLUMNS (c)
         (PARTITION `pö` VALUES IN ('😀', 'ö') COMMENT 'ö', PARTITION b VALUES IN ('a'))""",
-    """CREATE TABLE ranged (c VARCHAR(9) PRIMARY KEY) PARTITION BY RANGE COLUMNS (c)
+    """CREATE TABLE ranged (c VARCHAR(9) PRIMARY KEY) COLLATE utf8mb4_bin PARTITION BY RANGE COLUMNS (c)
         (PARTITION a VALUES LESS THAN ('ö'), PARTITION b VALUES LESS THAN (MAXVALUE))""",
     # Its history shows in the order of its keys and in the collations that are printed.
     "CREATE TABLE altered (id INT PRIMARY KEY, a CHAR(3), b INT, g CHAR(9) AS (CONCAT(a, 'x')), KEY (b), UNIQUE (a))",

@@ -64,7 +64,7 @@ class Server:
     """A writable server on the data directory ``/srv/NAME``."""
 
     def __init__(self, number: int, *options: str) -> None:
-        self.member = Member(f"db{number}", "127.0.0.1", 3310 + number)
+        self.member = Member(f"db{number}", "127.0.0.1", 3310 + number, 3310 + number)
         place = f"/srv/db{number}"
         with open(f"{place}.sql", "w", encoding="utf-8") as file:
             file.write("SET sql_log_bin = 0;\n")

@@ -98,6 +98,14 @@ def test_mydumper_names_a_schema_that_it_cannot_select(odd: Cluster) -> None:
     assert json.loads(said)["msg"] == "mydumper cannot dump a schema whose name is not ASCII: dé"
 
 
+def test_mydumper_does_not_open_a_table_whose_partition_bounds_the_source_would_misread(odd: Cluster) -> None:
+    bounds = "PARTITION BY LIST COLUMNS (c) (PARTITION a VALUES IN ('ö'))"
+    odd.s1.sql(f"CREATE TABLE odd.bounds (c CHAR(1) PRIMARY KEY) CHARSET latin1 {bounds}", "FLUSH LOCAL TABLES")
+    said, _errors = odd.start(odd.request_json("mydumper", source="s1")).communicate(timeout=60)
+    odd.s1.sql("INSERT INTO odd.bounds VALUES ('ö')", "DROP TABLE odd.bounds")
+    assert json.loads(said)["msg"].endswith("misread the non-ASCII partition bounds of odd.bounds")
+
+
 def verified(odd: Cluster, backup: str) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the reports of a verification and of its comparison."""
     members = [{"name": server.name, "host": server.address} for server in (odd.s1, odd.s2)]
@@ -122,7 +130,7 @@ UNLOGGED = {
     "schema no_tables": "ALTER DATABASE no_tables CHARSET latin2",
     "table odd.latin": "ALTER TABLE latin ALTER e SET DEFAULT 'b'",
     "table odd.others": "CREATE INDEX more ON others (a)",
-    "view odd.a_outer": "ALTER VIEW a_outer AS SELECT a, l, t FROM z_inner",
+    "view odd.a_outer": "ALTER SQL SECURITY DEFINER VIEW a_outer AS SELECT a, l, t FROM z_inner",
     "function odd.twice": "ALTER FUNCTION twice SQL SECURITY INVOKER",
     "procedure odd.more": "CREATE PROCEDURE more() DO 1",
     "trigger odd.a_second": "DROP TRIGGER a_second",
@@ -137,9 +145,9 @@ def test_verification_fails_on_a_different_definition_of_any_kind(odd: Cluster) 
     assert report["verdict"] == "pass", report
     odd.s1.sql("SET sql_log_bin = 0", "USE odd", *UNLOGGED.values())
     report, compared = verified(odd, name)
-    assert (report["tried"], report["differences"]) == (True, len(UNLOGGED)), report
     found = [" ".join(each["why"].split()[:2]) for each in compared["tables"] if each["verdict"] != "pass"]
     assert sorted(found) == sorted(UNLOGGED) and "event odd.eö has another text" in report["verdict"]
+    assert (report["tried"], report["differences"]) == (True, len(UNLOGGED)), report
 
 
 def test_dropped_latin1_table_comes_back_from_mydumper_with_its_default_and_trigger(odd: Cluster) -> None:

@@ -42,6 +42,12 @@ _HANG_TIMEOUT = 60.0
 _CHUNK = 1 << 20
 _SHOWN = 5
 """Maximum number of tables named in a message."""
+_MISREAD_PARTITIONS = (
+    "SELECT DISTINCT p.TABLE_SCHEMA AS db, p.TABLE_NAME AS name FROM information_schema.PARTITIONS p"
+    " JOIN information_schema.COLUMNS c USING (TABLE_SCHEMA, TABLE_NAME)"
+    " WHERE LENGTH(p.PARTITION_DESCRIPTION) > CHAR_LENGTH(p.PARTITION_DESCRIPTION)"
+    " AND LEFT(c.CHARACTER_SET_NAME, 4) <> 'utf8' AND LOCATE(c.COLUMN_NAME, p.PARTITION_EXPRESSION) ORDER BY 1, 2"
+)
 
 
 @contextlib.contextmanager
@@ -284,6 +290,7 @@ def mydumper(job: BackupJob) -> BackupResult:
 
     def prepare(session: Session) -> None:
         _check_schema_names(table_checksums.schemas(session, within=within))
+        _check_partitions(session, within)
         os.mkdir(dump, 0o700)
         fallback_tables.update(
             table_checksums.tables_with_columns(session, fallback_dump.COLUMNS_LOST_BY_MYDUMPER, within=within)
@@ -347,6 +354,24 @@ def mydumper(job: BackupJob) -> BackupResult:
     )
     _compare(tables, rows.rows)
     return BackupResult(snapshot.gtids, tables, files, data, tuple(inexact), snapshot.prepared_xa)
+
+
+def _check_partitions(session: Session, within: float) -> None:
+    """MySQL parses partition bounds in the character set of the session that opens a table, and caches the result.
+
+    After mydumper, which connects in the character set binary, the source would reject or misplace rows of a table with
+    non-ASCII bounds on a column that is not UTF-8, until FLUSH TABLES.
+
+    :raises HaError: ``copy_incomplete``.
+    """
+    tables = [f"{row['db']}.{row['name']}" for row in session.query(_MISREAD_PARTITIONS, within=within)]
+    if tables:
+        raise HaError(
+            "copy_incomplete",
+            f"mydumper would make the source misread the non-ASCII partition bounds of {', '.join(tables[:_SHOWN])}",
+            evidence={"tables": tables[:100]},
+            next_step="Use the method clone or mysqldump.",
+        )
 
 
 def _check_schema_names(schemas: Sequence[str]) -> None:
