@@ -74,7 +74,7 @@ def measure(sites: Sites, round_trips: Sequence[int], runs: int, group: Group | 
     samples = _samples(sites, home, sites.endpoint(home), round_trips, runs)
     yield from results("distance_commit", samples, primary.version, TARGET_ROUND_TRIPS)
     if group:
-        address = next(server.address for server in group.servers if server.name == primary.name)
+        address = {server.name: server.address for server in group.servers}[primary.name]
         with group.running(primary.name, group_settings(sites)):
             samples = _samples(sites, home, Endpoint(address, PORT), round_trips, runs)
         yield from results("distance_group_commit", samples, primary.version, None)

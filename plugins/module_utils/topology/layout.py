@@ -156,8 +156,9 @@ def _problems(layout: Layout) -> Iterator[tuple[str, str]]:
     unknown = sorted(set(layout.never) - set(names))
     if unknown:
         yield f"never names servers that are not members: {', '.join(unknown)}", "List only members in never."
+    first_on_host = {places.key_of(HOST, m): m for m in reversed(layout.members)}
     for member in layout.members:
-        first = next(m for m in layout.members if places.key_of(HOST, m) == places.key_of(HOST, member))
+        first = first_on_host[places.key_of(HOST, member)]
         if places.key_of(places.ZONE, first) != places.key_of(places.ZONE, member):
             yield (
                 f"{first.name} and {member.name} have the address {member.host}, but different locations",
