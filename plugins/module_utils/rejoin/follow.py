@@ -133,6 +133,7 @@ class RejoinService:
             follows = self._rejoin(again)
         finally:
             locks.release()
+        self_clone.forget(self._settings.records)
         if self._clone is not None:
             return EXIT_AGAIN if self._cloner(again).start(self._clone) == self_clone.UNDER_WAY else 0
         if not follows:

@@ -125,19 +125,24 @@ class Cloner:
         return self._wait()
 
     def resume(self, attempt: Attempt, state: ServerState, just_cloned: bool) -> str:
-        """Finish or repeat a clone, unless an operator has repaired the server since."""
+        """Finish or repeat a clone, unless an operator has repaired the server since.
+
+        The file stays until replication has started: without it, a retry would take the clone for another run's.
+        """
         progress = read_progress(self.local(), within=_WITHIN)
         if progress.state == RUNNING:
             return self._wait()
         completed = progress.state == COMPLETED and progress.began != attempt.clone.before
-        if not errant.is_registered(state, self.found) and not is_replicating(state):
+        attached = errant.is_registered(state, self.found) or is_replicating(state)
+        if not attached:
             if not completed:
                 return self.start(attempt)
             if just_cloned:
                 copy.finish(self.local(), attempt.clone, within=_WITHIN)
         if completed:
             self._announce(attempt, VERIFIED, f"cloned from {attempt.clone.donor}")
-        forget(self.settings.records)
+        if attached:
+            forget(self.settings.records)
         return ENDED
 
     @staticmethod

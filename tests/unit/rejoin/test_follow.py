@@ -8,8 +8,10 @@ import json
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest import mock
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
@@ -354,3 +356,18 @@ def test_transactions_of_a_primary_that_continued_alone_are_never_discarded(scen
     scene.own = dataclasses.replace(scene.own, term=dataclasses.replace(known, revision=known.revision + 1, k=0))
     assert scene.service.run() == 0
     assert "discard" not in scene.log and "archive relay logs" in scene.log
+
+
+def test_cloned_replica_replicates_although_the_first_attempt_found_the_lock_taken(
+    scene: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scene.just_cloned = True
+    self_clone.write(scene.records, self_clone.Attempt(uuid(1), "", "/archive", 1, {"donor": "db2", "seen": {}}))
+    monkeypatch.setattr(self_clone, "read_progress", lambda *_args, **_kwargs: Progress(COMPLETED, "now"))
+    monkeypatch.setattr(self_clone, "announce", lambda *_args, **_kwargs: None)
+    monkeypatch.setattr(self_clone.copy, "finish", lambda *_args, **_kwargs: None)
+    with mock.patch.object(follow.Locks, "take", side_effect=HaError("locked", "taken")), pytest.raises(HaError):
+        scene.service.run()
+    assert scene.service.run() == 0
+    assert ("repoint", "db2") in [entry[:2] for entry in scene.log]
+    assert self_clone.read(scene.records, uuid(1)) is None
