@@ -29,6 +29,7 @@ _WITH_MYSQL = ("db", "app")
 """Hosts that run MySQL: the database hosts, and the host that takes and restores backups."""
 CAPABILITIES = ["SYS_ADMIN", "NET_ADMIN", "NET_RAW", "SYS_NICE"]
 BOOT_SECONDS = 90
+_BOOTED = ["systemctl", "is-active", "multi-user.target"]
 LOGIN_ID = 1000
 """UID and GID of the account deploy, which the image creates."""
 _FRAME = struct.Struct(">B3xL")
@@ -259,9 +260,14 @@ def wait_ready(client: DockerClient, config: Config, host: str, where: Addresses
             raise LabError(f"{host} exited while booting; read: docker logs {target.name}")
         return system_state(target) in ("running", "degraded")
 
-    wait_until(
-        booted, deadline=BOOT_SECONDS, what=f"{host} booting", hint=f"read: docker logs {target.name}", every=0.3
-    )
+    try:
+        wait_until(
+            booted, deadline=BOOT_SECONDS, what=f"{host} booting", hint=f"read: docker logs {target.name}", every=0.3
+        )
+    except LabError:
+        # The system stays "starting" for as long as a rejoin runs, which can include a clone.
+        if target.status != "running" or execute(target, _BOOTED, check=False) != "active":
+            raise
     if system_state(target) == "degraded":
         failed = execute(target, ["systemctl", "list-units", "--failed", "--plain", "--no-legend"], check=False)
         log_progress(f"{host} is up, but has failed units: {' '.join(failed.split())}")
