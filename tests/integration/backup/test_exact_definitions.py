@@ -146,7 +146,7 @@ def test_verification_fails_on_a_different_definition_of_any_kind(odd: Cluster) 
     odd.s1.sql("SET sql_log_bin = 0", "USE odd", *UNLOGGED.values())
     report, compared = verified(odd, name)
     found = [" ".join(each["why"].split()[:2]) for each in compared["tables"] if each["verdict"] != "pass"]
-    assert sorted(found) == sorted(UNLOGGED) and "event odd.eö has another text" in report["verdict"]
+    assert sorted(found) == sorted(UNLOGGED) and "function odd.twice has another text" in report["verdict"]
     assert (report["tried"], report["differences"]) == (True, len(UNLOGGED)), report
 
 
