@@ -5,6 +5,9 @@
     path: /etc/lossless-mysql-ha/rejoin.json
     get_checksum: false
   ignore_unreachable: true
+  # With any_errors_fatal, Ansible would end the run at an unreachable host despite ignore_unreachable.
+  any_errors_fatal: false
+  failed_when: false
   register: find_unreachable_probe
 
 - name: Record an unreachable host

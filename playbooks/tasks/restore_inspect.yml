@@ -8,7 +8,14 @@
 - name: Gather the facts
   ansible.builtin.setup:
   ignore_unreachable: true
+  # Without this, any_errors_fatal would end the run at an unreachable host despite ignore_unreachable.
+  ignore_errors: true
   register: restore_reached
+
+- name: Stop if the facts could not be gathered
+  ansible.builtin.fail:
+    msg: "Cannot gather the facts of {{ inventory_hostname }}, for the reason above. Nothing was changed."
+  when: restore_reached is not unreachable and restore_reached is failed
 
 - name: Check that every database host is reachable
   ansible.builtin.assert:

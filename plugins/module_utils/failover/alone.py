@@ -80,7 +80,11 @@ def _check(city: str, request: Request, members: Sequence[Member]) -> None:
             "unknown_city",
             f"cannot continue in {city!r}: it must have some of the members, but not all",
             evidence={"cities": cities},
-            next_step=f"Set city (mysql_ha_continue_in in a playbook) to one of: {', '.join(cities) or 'none is set'}.",
+            next_step=(
+                f"Set city (mysql_ha_continue_in in a playbook) to one of: {', '.join(cities)}."
+                if cities and len(inside) < len(members)
+                else "This needs members in two cities: check mysql_ha_city. Within one city, run a failover."
+            ),
         )
     if not request.decided_by or not is_operator_name(request.decided_by):
         raise HaError(

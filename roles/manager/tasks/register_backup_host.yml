@@ -12,6 +12,8 @@
   register: __manager_registrations
   failed_when: false
   ignore_unreachable: true
+  # With any_errors_fatal, Ansible would end the run at an unreachable host despite ignore_unreachable.
+  any_errors_fatal: false
   no_log: true
 
 - name: Backup host | Report an unreachable backup host

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A playbook goes on after probing an unreachable host. With any_errors_fatal, ignore_unreachable is not enough."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+CHECKOUT = Path(__file__).resolve().parents[3]
+
+
+@pytest.mark.skipif(not shutil.which("ssh"), reason="ssh is not installed")
+@pytest.mark.parametrize(
+    ("playbook", "message"),
+    [
+        ("site", "Cannot reach db1, db2, and a first deployment needs every host"),
+        ("restore_cluster", "add -e mysql_ha_restore_lost=db1,db2"),
+    ],
+)
+def test_playbook_names_the_unreachable_hosts(tmp_path, playbook, message):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        down = {"ansible_host": "127.0.0.1", "ansible_port": closed.getsockname()[1]}
+        here = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+        groups = {
+            "mysql": {"hosts": {f"db{n}": {**down, "mysql_ha_address": f"10.0.0.{n}"} for n in (1, 2)}},
+            "mysql_control": {"hosts": {"control1": here}},
+            "mysql_backup": {"hosts": {"backup1": down}},
+        }
+        inventory = tmp_path / "inventory.json"
+        inventory.write_text(json.dumps({"all": {"vars": {"mysql_ha_cluster": "ledger"}, "children": groups}}))
+        done = subprocess.run(
+            [Path(sys.executable).with_name("ansible-playbook"), "-i", inventory, f"lossless.mysql_ha.{playbook}"],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+            cwd=tmp_path,
+            env={
+                **{name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")},
+                "ANSIBLE_COLLECTIONS_PATH": str(CHECKOUT / "build" / "collections"),
+                "ANSIBLE_HOME": str(tmp_path / "home"),
+            },
+        )
+    assert done.returncode and message in done.stdout, done.stdout + done.stderr
