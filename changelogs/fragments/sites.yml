@@ -7,6 +7,7 @@ minor_changes:
     Among servers of equal priority, failover and switchover prefer the primary's city. With the manager's setting
     ``other_city: approve``, only an operator fails over to another city.
   - Failover and switchover need fewer round trips, and the manager's failover does not wait for a second lost member.
+  - For a cluster that spans cities, the manager keeps one more connection to each member, ready for a failover.
   - The playbook ``continue_alone`` resumes writes in one of two cities, on a named operator's decision.
   - On a deployed cluster, ``site`` leaves out unreachable hosts and names them, instead of stopping at the first.
   - The keeper reports ``lease_too_short`` if commits take too long for the lease, and the manager's failover deadlines follow the measured round trip.

@@ -16,6 +16,7 @@ from ..errors import HaError
 from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
 from ..failover.run import fail_over, new_run_id
+from ..server.session import Session
 from . import hook_template, hooks
 from .config import APPROVE, ClusterConfig, Hook
 from .history import History
@@ -44,7 +45,14 @@ class FailOver(Protocol):
     def __call__(self, config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report: ...
 
 
-def run_failover(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
+def run_failover(
+    config: ClusterConfig,
+    request: Request,
+    journal: str,
+    run_id: str,
+    silent: str,
+    sessions: Optional[Mapping[str, Session]] = None,
+) -> Report:
     """Run the failover procedure."""
     return fail_over(
         config.candidates,
@@ -56,6 +64,7 @@ def run_failover(config: ClusterConfig, request: Request, journal: str, run_id: 
         acknowledgement=config.acknowledgement,
         run_id=run_id,
         silent=silent,
+        sessions=sessions,
     )
 
 

@@ -19,6 +19,7 @@ from ..service_runner import argument_parser, exit_code, on_stop_signal
 from . import config
 from .api import Api
 from .config import Config
+from .failover_connections import FailoverConnections
 from .history import History
 from .ui import http
 from .watch import Log, Manager
@@ -112,7 +113,7 @@ def run(path: str, settings: Config, serve: Serve) -> None:
     _raise_open_file_limit()
     history = History(settings.state_directory)
     try:
-        manager = Manager(settings, history, log)
+        manager = Manager(settings, history, log, kept=FailoverConnections())
         reloader = Reloader(path, settings, manager, log)
 
         def on_reload(_number: int, _frame: Any) -> None:

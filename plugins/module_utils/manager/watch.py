@@ -31,6 +31,7 @@ from . import auto_repair, policy, readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
+from .failover_connections import FailoverConnections
 from .full_check import FullChecks, RunCheck, run_full_check
 from .groups import Groups, explained
 from .history import History
@@ -38,6 +39,7 @@ from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, 
 from .policy import Act, NoAction, Situation
 from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
 from .repointer import Repointer
+from .sample import Sample
 from .status import cluster_status, explain
 from .verdict import ClusterState, Tick, Verdict
 from .view import View
@@ -99,7 +101,7 @@ class Manager:
     """Monitors the configured clusters and serves the UI.
 
     ``run`` loops until ``stop``; ``reload`` applies a new configuration. Tests can replace the failover and maintenance
-    functions, ``links`` and the clocks.
+    functions, ``links`` and the clocks. With ``kept``, failovers run on its connections.
     """
 
     def __init__(
@@ -110,6 +112,7 @@ class Manager:
         *,
         links: Optional[Links] = None,
         do: FailOver = run_failover,
+        kept: Optional[FailoverConnections] = None,
         maintain: Maintain = run_operation,
         is_due: IsDue = is_due,
         survey: RunCheck = run_full_check,
@@ -122,7 +125,8 @@ class Manager:
         self._log = log
         self._clock = clock
         self._wall = wall
-        self._do = do
+        self._do = kept.fail_over if kept else do
+        self._kept = kept
         self._maintain = maintain
         self._is_due = is_due
         self._links = links or Links(clock=clock)
@@ -225,6 +229,8 @@ class Manager:
             self._log(INFO, f"{name}: no longer monitored")
             self._surveys.forget(name)
             self._backups.forget(name)
+            if self._kept:
+                self._kept.forget(name)
         clusters = {}
         for number, single in enumerate(ours):
             self._links.set(single.name, [Target(m, single.login) for m in single.members])
@@ -295,6 +301,8 @@ class Manager:
             self._check_closed_primary(cluster, found, tick, now)
             self._check_sources(cluster, found, tick, now)
             self._surveys.tick(cluster.view)
+            if self._kept and config.name not in self._running and not self._config.dry_run:
+                self._kept.tick(config, [name for name, answer in tick.answers.items() if isinstance(answer, Sample)])
 
     def _publish(
         self, cluster: _Cluster, watched: ClusterState, found: Verdict, decision: policy.Decision, now: float

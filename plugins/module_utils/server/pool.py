@@ -83,6 +83,7 @@ class Pool:
         self._connect_within = connect_within
         self._program = program
         self._sessions: dict[str, Session] = {}
+        self._adopted: dict[str, Session] = {}
         self._pinned: set[str] = set()
 
     def member(self, name: str) -> Member:
@@ -108,6 +109,10 @@ class Pool:
         self.members += tuple(fresh)
         return bool(fresh)
 
+    def adopt(self, sessions: Mapping[str, Session]) -> None:
+        """Take over idle connections, by member. Each is checked on its first use, and replaced if it is broken."""
+        self._adopted.update(sessions)
+
     def session(self, name: str) -> Session:
         """Return the connection to a member, opening it if necessary.
 
@@ -125,7 +130,7 @@ class Pool:
                 next_step="Run again: another run may have acted in the meantime.",
             )
         member = self.member(name)
-        opened = Session.connect(
+        opened = self._check_adopted(name) or Session.connect(
             name,
             member.host,
             member.port,
@@ -137,6 +142,17 @@ class Pool:
         )
         self._sessions[name] = opened
         return opened
+
+    def _check_adopted(self, name: str) -> Optional[Session]:
+        session = self._adopted.pop(name, None)
+        if session is None:
+            return None
+        try:
+            session.query("SELECT 1", within=self._connect_within)
+        except StatementFailed:
+            session.close()
+            return None
+        return session
 
     def pin(self, name: str) -> None:
         """Mark the connection as holding a lock, so that it is never replaced."""
@@ -157,9 +173,10 @@ class Pool:
         return in_parallel({name: functools.partial(run, name) for name in names}, within=within)
 
     def close(self) -> None:
-        for session in self._sessions.values():
+        for session in (*self._sessions.values(), *self._adopted.values()):
             session.close()
         self._sessions.clear()
+        self._adopted.clear()
 
 
 def no_answer(name: str, error: ConnectFailed | StatementFailed, asked_at: float) -> NoAnswer:

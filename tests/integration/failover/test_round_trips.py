@@ -40,6 +40,15 @@ def test_failover_sends_its_statements_in_batches(lossless, tmp_path, monkeypatc
                 with pytest.raises(StatementFailed):
                     session.execute("DO 1; DO 2", within=5)
 
+    # One of the connections that were opened in advance breaks unnoticed, and one belongs to the dead primary.
+    sessions = {member.name: run.connect(member, cluster.login, within=5) for member in cluster.members()}
+    s3.sql(f"KILL {sessions['s3'].thread_id}")
+    logins, connect = [], pymysql.connections.Connection.connect
+
+    def logged_in(connection, *arguments):
+        logins.append(connection.host)
+        return connect(connection, *arguments)
+
     sent, query = collections.Counter(), pymysql.connections.Connection.query
 
     def counted(connection, sql, **options):
@@ -52,13 +61,22 @@ def test_failover_sends_its_statements_in_batches(lossless, tmp_path, monkeypatc
     s1.kill()
     eventually(lambda: all(each.replica()["Replica_IO_Running"] == "Connecting" for each in (s2, s3)))
     monkeypatch.setattr(pymysql.connections.Connection, "query", counted)
+    monkeypatch.setattr(pymysql.connections.Connection, "connect", logged_in)
     monkeypatch.setattr(Locks, "keep", lambda _locks: None)
     monkeypatch.setattr(run.Run, "verify", lambda self, *_promoted: at_promotion.update(sent) or self.report)
     at_promotion = {}
     login = effects.ReplicationLogin(scratch.REPLICATION_PREFIX, scratch.REPLICATION_PASSWORD, "/scratch/ca.pem")
     request = plan.Request(plan.EMERGENCY, primary="s2", deadline=5.0)
     report = run.fail_over(
-        cluster.members(), cluster.login, login, request, cluster="c", journal_directory=str(tmp_path)
+        cluster.members(),
+        cluster.login,
+        login,
+        request,
+        cluster="c",
+        journal_directory=str(tmp_path),
+        sessions=sessions,
     )
     assert report.zero_loss == "proven"
-    assert at_promotion[s3.address] <= 14
+    assert logins.count(s3.address) == 1 and not any(each.usable for each in sessions.values())
+    assert s2.address not in logins
+    assert at_promotion[s3.address] <= 14 + 1, "one more for the ping that finds the connection broken"
