@@ -12,3 +12,7 @@ bugfixes:
   - >-
     mysql_replication, mysql_rejoin - with three or more semi-sync replicas, one that a failover stopped is no longer
     attached to the old primary while a promotion cannot be ruled out. The refusal is ``primary_in_doubt``.
+  - >-
+    A failover whose only semi-sync replica restarts before the first commit now completes when that replica is back.
+  - >-
+    A primary that is cut off during a switchover, and then replaced by a failover, rejoins without a restart.

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Start the rejoin service on a semi-sync replica that has missed a failover.
+"""Start the rejoin service on a server that has missed a failover.
 
-Such a replica was cut off while mysqld kept running, so nothing else starts that service. It may hold unacknowledged
-transactions of the old primary, and only its own host can archive those.
+It was cut off while mysqld kept running, so nothing else starts that service. A semi-sync replica may hold
+unacknowledged transactions of the old primary, and only its own host can archive those. A primary that was cut off
+during a switchover is already read-only, so it is not fenced and restarted.
 """
 
 from __future__ import annotations
 
 import contextlib
 import functools
+import math
 from typing import Callable, Iterable, Optional, Sequence
 
 from ..errors import HaError
@@ -25,12 +27,18 @@ POLL_EVERY = 2.0
 
 
 def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optional[TermRow]:
-    """Return the newest of the peers' membership records, if it shows a failover that left this replica behind. Pure.
+    """Return the newest of the peers' membership records, if it shows a failover that left this server behind. Pure.
 
     A stopped applier means that an operator has stopped replication.
     """
     newest = max(others, key=lambda row: (row.term, row.revision), default=None)
-    if newest is None or newest.term <= own.term or not local.read_only or local.applier != ON:
+    if newest is None or newest.term <= own.term or not local.read_only:
+        return None
+    if own.primary_uuid == local.server_uuid:
+        # A switchover keeps its old primary registered, and re-points it itself.
+        kept = {newest.primary_uuid, *(member.server_uuid for member in newest.acknowledgers)}
+        return None if local.offline or local.server_uuid in kept else newest
+    if local.applier != ON:
         return None
     was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
     return newest if was_registered and newest.primary_uuid not in (local.source_uuid, local.server_uuid) else None
@@ -60,6 +68,7 @@ class MissedFailover(Worker):
         self._run = run
         self._heartbeat: tuple[str, int] = ("", -1)
         self._heartbeat_seen_at = 0.0
+        self._writable_at = -math.inf
         self._handled = 0
 
     def run(self) -> None:
@@ -72,7 +81,11 @@ class MissedFailover(Worker):
         local, now = read_sample(self.session()), self._clock()
         if (local.primary_uuid, local.sequence) != self._heartbeat:
             self._heartbeat, self._heartbeat_seen_at = (local.primary_uuid, local.sequence), now
-        if now - self._heartbeat_seen_at < RECONNECT_GRACE or local.applier != ON:
+        if not local.read_only:
+            self._writable_at = now
+        # The service has already run on a primary that has restarted since.
+        closed_primary = local.read_only and now - self._writable_at < local.uptime
+        if now - self._heartbeat_seen_at < RECONNECT_GRACE or not (local.applier == ON or closed_primary):
             return
         own = _read_term(self.session())
         if own is None:
@@ -81,7 +94,7 @@ class MissedFailover(Worker):
         answers = in_parallel(peers, within=2 * QUERY_TIMEOUT).values()
         missed = missed_term(local, own, (each for each in answers if isinstance(each, TermRow)))
         if missed is not None and missed.term != self._handled:
-            self._log(f"this replica missed the failover to term {missed.term}: starting {UNIT}")
+            self._log(f"this server missed the failover to term {missed.term}: starting {UNIT}")
             if self._run(("start", "--no-block", UNIT)) is not None:
                 self._handled = missed.term
 

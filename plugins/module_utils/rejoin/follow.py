@@ -37,6 +37,7 @@ from ..server.session import Login, Session
 from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState
 from ..service_log import stdout_log
 from ..service_runner import EXIT_CONFIG, argument_parser
+from ..topology import reattachment
 from ..topology.observe import Members
 from . import config, errant, peers, record, reopen, self_clone
 from .announce import announce, build_row
@@ -156,6 +157,8 @@ class RejoinService:
         state = read_state(self._session, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
         found = dataclasses.replace(found, primary=primary)
+        if primary.offline_mode and self._return_to_successor(state, found):
+            return ""
         new_primary = peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN)
         extra = errant.find(state, new_primary)
         if extra.gtids and self_clone.is_replicating(state) and not errant.is_registered(state, found):
@@ -172,6 +175,15 @@ class RejoinService:
         else:
             return self._start_replication(state, found)
         return ""
+
+    def _return_to_successor(self, state: ServerState, found: Replica) -> bool:
+        """Acknowledge a new primary whose membership record waits for this replica. Return whether there is one."""
+        states = self._peers.observe(within=peers.POLL_TIMEOUT).states.values()
+        successor = reattachment.waiting_successor(state, found.term, states)
+        if successor is not None:
+            self._attach(state, successor, acknowledge=True)
+            self._log(f"replicating from {successor.name}, whose promotion waits for this replica")
+        return successor is not None
 
     @property
     def _clone_hint(self) -> str:

@@ -7,7 +7,7 @@ not know why it was stopped. If it returned to the old primary, that could ackno
 
 from __future__ import annotations
 
-from typing import Iterable
+from typing import Iterable, Optional
 
 from ..gtid import GtidSet
 from ..server.state import OFF, ON, ServerState, TermRow
@@ -36,6 +36,30 @@ def doubt(server_uuid: str, term: TermRow, primary: ServerState, states: Iterabl
         if not locked and _takes_part_in_promotion(state, primary):
             return f"{state.name} takes part in the promotion of another server"
     return ""
+
+
+def waiting_successor(own: ServerState, term: TermRow, states: Iterable[ServerState]) -> Optional[ServerState]:
+    """Return the promoted server whose first commit waits for this restarted replica, if there is one.
+
+    The failover had re-pointed the replica, and taken the old primary offline, which therefore admits no replica.
+
+    :param states: the reachable members. All must be there, or a later promotion could be hidden.
+    """
+    others = {state.server_uuid: state for state in states if state.server_uuid != own.server_uuid}
+    registered = {m.server_uuid: m for m in term.acknowledgers}
+    old = others.get(term.primary_uuid)
+    if (
+        own.receiver is None
+        or old is None
+        or not old.offline_mode
+        or set(registered) - set(others) != {own.server_uuid}
+    ):
+        return None
+    promoted = [s for uuid, s in others.items() if uuid in registered and s.writable and s.semi_sync.source_enabled]
+    if len(promoted) != 1 or registered[promoted[0].server_uuid].host != own.receiver.source_host:
+        return None
+    complete = (old.executed | own.received.of([old.server_uuid])) <= promoted[0].executed
+    return promoted[0] if complete else None
 
 
 def of_other_primaries(state: ServerState, term: TermRow, primary: ServerState) -> GtidSet:

@@ -52,3 +52,24 @@ def test_service_is_started_once_and_only_after_heartbeats_have_stopped(monkeypa
     for now[0] in (100.0, 109.0, 111.0, 113.0, 115.0):
         worker.check()
     assert calls == [111.0, 113.0], "systemctl failed at first"
+
+
+@pytest.mark.parametrize(
+    ("restarted", "still_registered", "starts"), [(False, False, True), (True, False, False), (False, True, False)]
+)
+def test_primary_that_was_closed_and_then_replaced_starts_the_service(monkeypatch, restarted, still_registered, starts):
+    members = (registered(1, acknowledges=still_registered), registered(2), registered(3))
+    peer = SimpleNamespace(term=dataclasses.replace(NEW, members=members), close=lambda: None)
+    samples = [
+        Sample(uuid(1), uuid(1), read_only=False, uptime=50),
+        Sample(uuid(1), uuid(1), uptime=5 if restarted else 70),
+    ]
+    monkeypatch.setattr(missed_failover, "read_sample", lambda _session: samples.pop(0))
+    monkeypatch.setattr(missed_failover, "_read_term", lambda session: session.term)
+    local, now, calls = SimpleNamespace(term=OLD, usable=True), [0.0], []
+    worker = missed_failover.MissedFailover(
+        None, lambda: local, lambda _member: peer, lambda: now[0], print, calls.append
+    )
+    for now[0] in (100.0, 120.0):
+        worker.check()
+    assert bool(calls) == starts

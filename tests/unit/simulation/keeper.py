@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
@@ -167,16 +168,16 @@ class Keeper:
     def _look_for_missed_failover(self) -> None:
         server, own, now = self._server, self._server.data.term, self._world.scheduler.now
         self._looked_at, channel = now, server.channel
-        if server.status != RUNNING or own is None or channel is None:
+        if server.status != RUNNING or own is None or (channel is None and not server.source_enabled):
             return
         applied = server.data.heartbeats.get(own.primary_uuid)
         if applied is not self._applied:
             self._applied, self._applied_at = applied, now
         if now - self._applied_at < replica.RECONNECT_GRACE:
             return
-        local = replica.Sample(
-            server.uuid, own.primary_uuid, server.read_only, source_uuid=channel.source_uuid, applier=channel.applier
-        )
+        local = replica.Sample(server.uuid, own.primary_uuid, server.read_only, server.offline)
+        if channel is not None:
+            local = dataclasses.replace(local, source_uuid=channel.source_uuid, applier=channel.applier)
         missed = missed_failover.missed_term(local, own, [p.data.term for p in self._peers(own) if p.data.term])
         if missed is not None and missed.term != self._missed_term:
             self._missed_term = missed.term

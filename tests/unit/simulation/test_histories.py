@@ -114,3 +114,16 @@ def test_read_replica_that_is_ahead_does_not_delay_the_failover() -> None:
     faults = (Fault("change_role", "db4", "read replica"), *slow, Fault("crash", lasts=12))
     ended = history.run(written("Ax Bx Cx Ay", 1, *faults))
     assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("rejoin db4",)), ended.describe()
+
+
+def test_old_primary_that_was_cut_off_during_a_switchover_rejoins() -> None:
+    faults = (Fault("switch_over", "db2"), Fault("isolate", value="host", lasts=25, after=5, at_change=11))
+    ended = history.run(written(FIVE_IN_THREE_CITIES, 2, *faults))
+    assert (ended.failure, ended.promotions) == ("", 1), ended.describe()
+    assert any(event.who == "keeper db1" and "missed the failover" in event.text for event in ended.events)
+
+
+def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
+    faults = (Fault("cut_replication", lasts=25), Fault("power_off", "db3", "host", lasts=25, after=5, at_change=16))
+    ended = history.run(written("Ax Ay Az", 1, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("ack on control-A",)), ended.describe()

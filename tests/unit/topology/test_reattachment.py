@@ -65,3 +65,20 @@ def test_convergence_does_not_start_a_replica_in_doubt():
     refusal = plan.next_step(*cluster(4, 1, (2,), (3, 4)))
     assert isinstance(refusal, Refusal)
     assert [reason.code for reason in refusal.reasons] == ["primary_in_doubt"]
+
+
+@pytest.mark.parametrize(
+    "hindrance", ["", "the old primary is online", "it was not re-pointed", "a member is unreachable", "incomplete"]
+)
+def test_replica_returns_to_a_successor_only_if_the_promotion_stands(hindrance):
+    situation, _desired = cluster(4, 1, (3, 4), (4,) if hindrance == "a member is unreachable" else ())
+    states = dict(situation.observation.states)
+    old, new, own = states["s1"], states["s2"], states["s3"]
+    executed = old.executed | GtidSet.parse(f"{uuid(1)}:9999" if hindrance == "incomplete" else "")
+    states["s1"] = dataclasses.replace(old, offline_mode=hindrance != "the old primary is online", executed=executed)
+    states["s2"] = dataclasses.replace(new, read_only=False, super_read_only=False, semi_sync=old.semi_sync)
+    if hindrance != "it was not re-pointed":
+        host = next(m.host for m in situation.term.members if m.name == "s2")
+        own = dataclasses.replace(own, receiver=dataclasses.replace(own.receiver, source_host=host))
+    found = reattachment.waiting_successor(own, situation.term, states.values())
+    assert found == (None if hindrance else states["s2"])
