@@ -16,3 +16,7 @@ bugfixes:
     A failover whose only semi-sync replica restarts before the first commit now completes when that replica is back.
   - >-
     A primary that is cut off during a switchover, and then replaced by a failover, rejoins without a restart.
+  - >-
+    A failover no longer re-points a replica that another run has started meanwhile, and that has received unacknowledged
+    transactions. It kept them unnoticed.
+  - mysql_failover - a primary that is missing from ``members`` no longer causes a traceback.

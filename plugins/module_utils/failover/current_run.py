@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 from contextlib import contextmanager
-from typing import Any, Iterable, Iterator, Mapping, NoReturn, Optional, Protocol, Sequence
+from typing import Any, Callable, Iterable, Iterator, Mapping, NoReturn, Optional, Protocol, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
@@ -47,7 +47,12 @@ class Effects(Protocol):
     def end_session(self, name: str, session: int) -> str: ...
 
     def repoint_replicas(
-        self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
+        self,
+        states: Sequence[ServerState],
+        target: Member,
+        *,
+        acknowledge: bool,
+        errant: Callable[[GtidSet], GtidSet] = ...,
     ) -> dict[str, Optional[HaError]]: ...
 
     def repoint_unless_ahead(

@@ -239,10 +239,18 @@ class LiveEffects:
 
     # --- re-pointing -------------------------------------------------------------------------------------------------
     def repoint_replicas(
-        self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
+        self,
+        states: Sequence[ServerState],
+        target: Member,
+        *,
+        acknowledge: bool,
+        errant: Callable[[GtidSet], GtidSet] = lambda received: EMPTY,
     ) -> dict[str, Optional[HaError]]:
-        """Re-point these servers to the target in parallel, keeping their relay logs."""
-        return self._repoint(states, target, acknowledge, self._deadline, lambda received: EMPTY)
+        """Re-point these servers to the target in parallel, keeping their relay logs.
+
+        :param errant: see ``repoint.repoint``.
+        """
+        return self._repoint(states, target, acknowledge, self._deadline, errant)
 
     def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState

@@ -246,8 +246,13 @@ def finish_promotion(
     """
     run.effects.keep_locks()
     target, row = run.member(elected.name), decision.row
+
+    def errant(received: GtidSet) -> GtidSet:
+        # Another run may have started a replica that this one could not lock.
+        return (received - elected.received - state.received).of([start.old_primary_uuid])
+
     with run.phase("acknowledgers"):
-        attached = run.effects.repoint_replicas(followers, target, acknowledge=True) if followers else {}
+        attached = run.effects.repoint_replicas(followers, target, acknowledge=True, errant=errant) if followers else {}
         for name, error in attached.items():
             if error:
                 run.report.notes.append(f"{name} does not replicate from the new primary yet: {error.message}")

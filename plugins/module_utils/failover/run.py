@@ -183,7 +183,8 @@ def _run_under_host_lock(run: Run) -> Report:
 
 def _already_primary(run: Run, diagnosis: Diagnosis) -> bool:
     """Return whether the requested server is already the primary, and writable."""
-    alive = diagnosis.primary and diagnosis.servers[diagnosis.primary].verdict == verdicts.PRIMARY
+    server = diagnosis.servers.get(diagnosis.primary or "")
+    alive = server is not None and server.verdict == verdicts.PRIMARY
     requested = run.request.primary == diagnosis.primary
     if alive and requested:
         run.report.new_primary = diagnosis.primary or ""

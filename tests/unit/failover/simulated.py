@@ -474,7 +474,9 @@ class LiveEffects:
     def end_session(self, name: str, session: int) -> str:
         raise AssertionError("no session blocks the applier in the simulation")
 
-    def repoint_replicas(self, states: Sequence[ServerState], target: Member, *, acknowledge: bool) -> dict[str, Any]:
+    def repoint_replicas(
+        self, states: Sequence[ServerState], target: Member, *, acknowledge: bool, errant: Any = None
+    ) -> dict[str, Any]:
         def work(server: Server) -> None:
             assert not server.writable, "a writable server was made a replica"
             assert not server.source_enabled, "a replica with source-side semi-sync blocks its own applier"

@@ -312,7 +312,7 @@ def test_mutant_election_without_stopped_receivers_loses_an_acknowledged_transac
     class LeavesReceiverRunning(LiveEffects):
         """A mutant that neither re-points one semi-sync replica nor keeps its receiver stopped."""
 
-        def repoint_replicas(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
+        def repoint_replicas(self, states, target, *, acknowledge, errant=None):  # type: ignore[no-untyped-def]
             self.forgotten = states[0].name
             return super().repoint_replicas(states[1:], target, acknowledge=acknowledge)
 

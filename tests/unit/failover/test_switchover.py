@@ -114,7 +114,7 @@ def test_failed_repoint_in_rollback_does_not_keep_the_primary_read_only(tmp_path
         def close_writes(self, name: str, budget: float) -> None:
             raise HaError("writes_not_blocked", "a commit waits")
 
-        def repoint_replicas(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
+        def repoint_replicas(self, states, target, *, acknowledge, errant=None):  # type: ignore[no-untyped-def]
             if target.name == "db1":
                 return {s.name: HaError("deadline_exceeded", f"{s.name}: the operation timed out") for s in states}
             return super().repoint_replicas(states, target, acknowledge=acknowledge)

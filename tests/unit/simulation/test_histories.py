@@ -127,3 +127,15 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
     faults = (Fault("cut_replication", lasts=25), Fault("power_off", "db3", "host", lasts=25, after=5, at_change=16))
     ended = history.run(written("Ax Ay Az", 1, *faults))
     assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("ack on control-A",)), ended.describe()
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(5946, id="the primary is not in the inventory of a switchover"),
+        pytest.param(7401, id="an unlocked replica is started during a failover"),
+    ],
+)
+def test_rare_history(seed: int) -> None:
+    ended = history.run(generate(seed))
+    assert not ended.failure, ended.describe()
