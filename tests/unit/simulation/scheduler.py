@@ -54,6 +54,17 @@ class Scheduler:
         self._tasks: list[_Task] = []
         self._failure: BaseException | None = None
         self._closed = False
+        self._local = threading.local()
+        self._local.is_task = True
+
+    def for_tasks(self, simulated: Callable[..., Any], real: Callable[..., Any]) -> Callable[..., Any]:
+        """Return a function that is simulated only for tasks. A thread that another test left running is none."""
+
+        def either(*arguments: Any, **options: Any) -> Any:
+            function = simulated if hasattr(self._local, "is_task") else real
+            return function(*arguments, **options)
+
+        return either
 
     @property
     def process(self) -> Process:
@@ -176,6 +187,7 @@ class Scheduler:
             self.fail(error)
 
     def _run(self, task: _Task, work: Callable[[], None]) -> None:
+        self._local.is_task = True
         task.gate.acquire()
         if task.process.alive:
             self._guarded(work)

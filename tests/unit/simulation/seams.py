@@ -105,19 +105,20 @@ def _functions_with_defaults(originals: tuple[Any, ...]) -> list[Any]:
 
 def _time_and_chance(world: World) -> Iterator[Change]:
     clock, runs = world.scheduler, itertools.count(1)
+    sleep = clock.for_tasks(clock.sleep, time.sleep)
     yield from everywhere(
         time,
         types.SimpleNamespace(
             monotonic=clock.monotonic,
             time=clock.wall,
-            sleep=clock.sleep,
+            sleep=sleep,
             strftime=time.strftime,
             gmtime=lambda seconds=None: time.gmtime(seconds or clock.wall()),
         ),
     )
     yield from everywhere(uuid, types.SimpleNamespace(uuid4=lambda: uuid.UUID(int=next(runs) << 96)))
     originals = (time.monotonic, time.time, time.sleep, random.random)
-    simulated = dict(zip(map(id, originals), (clock.monotonic, clock.wall, clock.sleep, lambda: 0.5), strict=True))
+    simulated = dict(zip(map(id, originals), (clock.monotonic, clock.wall, sleep, lambda: 0.5), strict=True))
     for function in _functions_with_defaults(originals):
         positional, named = function.__defaults__ or (), function.__kwdefaults__ or {}
         yield function, "__defaults__", tuple(simulated.get(id(value), value) for value in positional)
@@ -131,11 +132,13 @@ def _network(world: World) -> Iterator[Change]:
     def no_thread(*_arguments: Any, **options: Any) -> None:
         raise NotImplementedError(f"a real thread would run outside virtual time: {options}")
 
-    yield session.Session, "connect", staticmethod(connect)
-    yield from everywhere(pool.in_parallel, world.scheduler.in_parallel)
-    yield from everywhere(pool.in_background, world.scheduler.in_background)
-    yield concurrent.futures, "wait", world.scheduler.wait
-    yield from everywhere(threading, types.SimpleNamespace(**{**vars(threading), "Thread": no_thread}))
+    clock = world.scheduler
+    yield session.Session, "connect", staticmethod(clock.for_tasks(connect, session.Session.connect))
+    yield from everywhere(pool.in_parallel, clock.for_tasks(clock.in_parallel, pool.in_parallel))
+    yield from everywhere(pool.in_background, clock.for_tasks(clock.in_background, pool.in_background))
+    yield concurrent.futures, "wait", clock.for_tasks(clock.wait, concurrent.futures.wait)
+    thread = clock.for_tasks(no_thread, threading.Thread)
+    yield from everywhere(threading, types.SimpleNamespace(**{**vars(threading), "Thread": thread}))
     # The world keeps a lock alive while its holder can reach the server.
     yield locks.Locks, "_keep_alive", lambda self: None
 

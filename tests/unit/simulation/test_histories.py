@@ -5,8 +5,10 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import threading
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import observe
 
 from . import history
 from .faults import Faults
@@ -139,3 +141,22 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
 def test_rare_history(seed: int) -> None:
     ended = history.run(generate(seed))
     assert not ended.failure, ended.describe()
+
+
+def test_thread_that_another_test_left_running_does_not_enter_virtual_time() -> None:
+    done = threading.Event()
+
+    def left_running() -> None:
+        while not done.is_set():
+            observe.time.sleep(0.001)
+            observe.in_parallel({"nothing": lambda: None}, within=1)
+
+    scenario = written(FIVE_IN_THREE_CITIES, 2, Fault("crash", lasts=3))
+    alone = history.run(scenario)
+    thread = threading.Thread(target=left_running, daemon=True)
+    thread.start()
+    try:
+        assert history.run(scenario).describe(full=True) == alone.describe(full=True)
+    finally:
+        done.set()
+        thread.join()
