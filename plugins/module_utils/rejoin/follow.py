@@ -115,7 +115,7 @@ class RejoinService:
             outcome = self._cloner(found).resume(attempt, state, just_cloned)
             if outcome != self_clone.ENDED:
                 return EXIT_AGAIN if outcome == self_clone.UNDER_WAY else 0
-        elif just_cloned:
+        elif just_cloned and not _missed_failover(state, found):
             self._log("this server was just cloned: the run that cloned it will start replication")
             return 0
         pending = self._pending(state)
@@ -279,6 +279,11 @@ class RejoinService:
     def _announce(self, row: Rejoin, primary: ServerState) -> None:
         """Write the row to the primary's ``rejoin`` table."""
         announce(row, self._peers.member(primary.name), self._settings.keeper, within=STATEMENT_WITHIN)
+
+
+def _missed_failover(state: ServerState, found: Replica) -> bool:
+    """Return whether the server still replicates in an older term, so that no run is setting it up after a clone."""
+    return self_clone.is_replicating(state) and state.term is not None and state.term.term < found.term.term
 
 
 def _already_replicating(state: ServerState, primary_uuid: str, acknowledge: bool) -> bool:

@@ -371,3 +371,11 @@ def test_cloned_replica_replicates_although_the_first_attempt_found_the_lock_tak
     assert scene.service.run() == 0
     assert ("repoint", "db2") in [entry[:2] for entry in scene.log]
     assert self_clone.read(scene.records, uuid(1)) is None
+
+
+def test_replica_that_missed_a_failover_rejoins_although_mysqld_last_started_after_a_clone(scene: Any) -> None:
+    scene.just_cloned = True
+    older = dataclasses.replace(AFTER_FAILOVER, term=AFTER_FAILOVER.term - 1)
+    scene.own = replica(older, 1, receiver=receiver(3))
+    assert scene.service.run() == 0
+    assert ("repoint", "db2") in [entry[:2] for entry in scene.log]
