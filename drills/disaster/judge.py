@@ -210,7 +210,8 @@ def manager_problems(status: Mapping[str, Any], primary_uuid: str, members: int 
     With two members none is possible, and the manager must say so.
     """
     failover = status.get("failover") or {}
-    wrong = [f"{status['verdict']}: {'; '.join(status['reasons'])}"] if status["verdict"] != "healthy" else []
+    complains = status["verdict"] != "healthy" or status["reasons"]
+    wrong = [f"{status['verdict']}: {'; '.join(status['reasons'])}"] if complains else []
     wrong += [f"it sees the primary {status['primary_uuid']}"] if status["primary_uuid"] != primary_uuid else []
     wrong += ["it is paused"] if status["paused"] else []
     if bool(failover.get("possible")) != (members > 2) or failover.get("held_by"):

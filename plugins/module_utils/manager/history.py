@@ -18,7 +18,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from .. import durable_file
 from ..durable_file import DurableFile
 from ..errors import HaError, defect
-from .policy import FAILED, INTERRUPTED, MAINTENANCE, RUNNING, Attempt, Pause
+from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, RUNNING, Attempt, Pause
 
 FILE = "history.jsonl"
 
@@ -187,6 +187,14 @@ class History:
                 )
             self.change(recovery, acknowledged={"by": by, "at": self._clock()})
             return dict(self._entries[recovery])
+
+    def acknowledge_before(self, cluster: str, term: int, by: str) -> None:
+        """Acknowledge the automatic recoveries that began in an earlier term. A write failure is ignored."""
+        with self._lock:
+            for entry in self._of_cluster.get(cluster, ()):
+                ended = entry["trigger"] == AUTOMATIC and entry["outcome"] != RUNNING
+                if ended and not entry.get("acknowledged") and int(entry.get("old_term") or 0) < term:
+                    self.note(entry["id"], acknowledged={"by": by, "at": self._clock()})
 
     def pause(self, clusters: Sequence[str], by: str, reason: str, until: Optional[float]) -> None:
         with self._lock:

@@ -331,7 +331,7 @@ def _notes(watched: ClusterState, term: TermRow) -> Iterator[str]:
         sample = mark.sample
         if sample is None:
             continue
-        if mark.was_uuid:
+        if mark.was_uuid and all(m.server_uuid != sample.server_uuid for m in term.members):
             yield f"{name} is now a different server: server_uuid changed from {mark.was_uuid} to {sample.server_uuid}"
         if sample.writable and sample is mark.answer and sample.server_uuid != term.primary_uuid:
             yield f"{name} is writable but is not the primary of term {term.term}"

@@ -26,6 +26,7 @@ from ..failover.interrupted import InterruptedRuns
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
 from ..service_log import ERROR, INFO, WARNING
+from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
 from . import auto_repair, policy, readiness, verdict
 from .backups import Backups
@@ -63,6 +64,9 @@ unhealthy, unless it had completed the promotion.
 
 MANAGER = "the manager"
 """The requester recorded for automatic operations."""
+
+RESTORE = "restore_cluster"
+"""The name under which the recoveries of an earlier timeline are acknowledged."""
 
 _REGISTER = (BRING_BACK, MANAGER, "it rejoined")
 _START = (START, MANAGER, "its receiver had stopped with an error")
@@ -281,6 +285,9 @@ class Manager:
         tick = Tick(ended.asked_at, ended.ended_at, ended.answers, late=lateness > timing.late)
         self._backups.tick(config)
         watched = verdict.record_tick(cluster.view.watched, tick)
+        if watched.term is not None and watched.term is not cluster.view.watched.term:
+            # A restore is an operator's answer to whatever happened on the earlier timelines.
+            self._history.acknowledge_before(config.name, first_term_of_timeline(watched.term.term), RESTORE)
         found = verdict.judge(watched, timing, config.cut)
         watched = verdict.store_suspicion(watched, found)
         now = self._wall()

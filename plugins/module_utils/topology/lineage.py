@@ -21,6 +21,11 @@ TERMS_PER_TIMELINE = 1_000_000
 """A cluster restore starts a new range of terms and revisions, above those of every earlier timeline."""
 
 
+def first_term_of_timeline(term: int) -> int:
+    """Return the lower bound of the range that contains this term: 0 if the cluster was never restored."""
+    return term - term % TERMS_PER_TIMELINE
+
+
 def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow]) -> GtidSet:
     """Return the GTIDs that a replica has beyond the inherited set of the first promotion that it missed.
 
@@ -62,7 +67,7 @@ def check_not_retired(state: ServerState, term: Optional[TermRow]) -> Iterator[R
     own = state.term
     if own is None or term is None or lists(term) or not lists(own):
         return
-    if own.term // TERMS_PER_TIMELINE < term.term // TERMS_PER_TIMELINE:
+    if own.term < first_term_of_timeline(term.term):
         yield Reason(
             "server_retired",
             f"{state.name} is a member of the cluster as it was before it was restored",

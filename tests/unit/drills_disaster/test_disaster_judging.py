@@ -109,6 +109,7 @@ def test_manager_is_ready_only_if_nothing_holds_a_failover():
     assert judge.manager_problems(ready, "a") == []
     for change in (
         {"verdict": "unknown"},
+        {"reasons": ["db1 is now a different server"]},
         {"primary_uuid": "old"},
         {"paused": {"by": "restore_cluster"}},
         {"failover": {"possible": False}},

@@ -263,6 +263,14 @@ def test_changed_server_uuid_is_reported_and_not_treated_as_primary() -> None:
     assert story.tick().verdict == CONTROLLER_CUT, "an unregistered server was counted as a semi-sync replica"
 
 
+def test_changed_server_uuid_is_no_longer_reported_once_it_is_registered() -> None:
+    story = healthy_cluster()
+    registered, story.uuids["db2"] = story.uuids["db2"], uuid_of(78)
+    assert story.tick().notes
+    story.uuids["db2"] = registered
+    assert story.tick().notes == ()
+
+
 def test_second_writable_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     story = healthy_cluster()
     assert story.verdict.notes == ()

@@ -489,6 +489,21 @@ def test_only_one_recovery_of_a_cluster_at_a_time(site: Site) -> None:
     site.until(lambda: len(site.failover.calls) == 2, "the failover that was due")
 
 
+@pytest.mark.parametrize(("term", "acknowledged_by"), [("3", None), ("1000001", "restore_cluster")])
+def test_restore_acknowledges_a_failed_failover(site: Site, term: str, acknowledged_by: str | None) -> None:
+    site.failover.ends = HaError("connection_lost", "the replicas died too")
+    site.start()
+    site.wait_until_healthy()
+    site.kill()
+    site.until(lambda: [e for e in site.manager.recoveries() if e["outcome"] == "failed"], "its end")
+    for number in (2, 3):
+        site.peers[number].columns = columns(number, primary=2, revision=f"{term}0", term=term, beat_term=term)
+    site.beating = True
+    site.until(lambda: site.status()["term"] == int(term), "the new term")
+    assert (site.manager.recoveries()[-1].get("acknowledged") or {}).get("by") == acknowledged_by
+    assert bool(site.status()["failover"]["held_by"]) == (acknowledged_by is None)
+
+
 def test_bug_in_recovery_does_not_stop_manager(site: Site) -> None:
     site.failover.ends = ZeroDivisionError("a defect")
     site.start()
