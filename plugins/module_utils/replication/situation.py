@@ -139,7 +139,8 @@ def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primar
 def apply_out_of_service(desired: DesiredState, situation: Situation) -> DesiredState:
     """Adjust the desired state so that a member taken out of service stays out until it is brought back.
 
-    ``read_replica`` preserves the configured value of ``acknowledges``.
+    ``read_replica`` preserves the configured value of ``acknowledges``. A member that another run has registered in the
+    meantime is no longer ``untouched``.
     """
     out = situation.term.out_of_service if situation.term else {}
     uuids = {m.name: m.server_uuid for m in situation.term.members} if situation.term else {}
@@ -152,7 +153,8 @@ def apply_out_of_service(desired: DesiredState, situation: Situation) -> Desired
         dataclasses.replace(m, acknowledges=m.acknowledges and not why(m), out=why(m), read_replica=not m.acknowledges)
         for m in desired.members
     )
-    return dataclasses.replace(desired, members=members)
+    registered = {m.name for m in situation.term.acknowledgers} if situation.term else set()
+    return dataclasses.replace(desired, members=members, untouched=desired.untouched - registered)
 
 
 def account_of(desired: DesiredState, state: ServerState) -> str:

@@ -286,6 +286,12 @@ def test_two_errant_read_replicas_can_be_cloned_in_turn() -> None:
     assert (world.hosts[4].errant, world.hosts[5].errant) == (0, 1)
 
 
+def test_member_that_another_run_has_registered_is_not_deregistered() -> None:
+    world, desired = converged(4)
+    stale = dataclasses.replace(desired, untouched=frozenset({"s4"}))
+    assert isinstance(next_step(world.observe(desired), stale), Settled)
+
+
 def test_errant_read_replica_does_not_keep_a_restarted_primary_read_only() -> None:
     world, desired = converged(4, s4=READ)
     world.p.writable, world.p.restarted = False, True
