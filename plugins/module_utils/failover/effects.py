@@ -40,6 +40,9 @@ the connection is usually in such an attempt.
 CONNECT_SECONDS = 5.0
 """Time limit for a receiver to connect. The first attempt may fail; the next follows a second later (connect_retry)."""
 
+CONNECT_POLL_EVERY = 0.01
+"""Seconds between two checks whether the receivers have connected. Writes are unavailable meanwhile."""
+
 UNREACHABLE_SECONDS = 0.1
 """Least time for one more poll of a server that the manager has found unreachable. It also gets as long as the other
 members need, so that this follows the network's round trip time.
@@ -315,7 +318,7 @@ class LiveEffects:
             count = len([error for error in outcome.values() if error is None])
             if count >= (len(names) if enough is None else enough) or deadline.over:
                 return outcome
-            time.sleep(repoint.POLL_EVERY)
+            time.sleep(CONNECT_POLL_EVERY)
 
     # --- promoting ---------------------------------------------------------------------------------------------------
     def leave_source(self, state: ServerState, others: Sequence[Member] = ()) -> None:
@@ -378,9 +381,7 @@ class LiveEffects:
 
         :returns: the number of unacknowledged commits that the server has counted so far, in any role.
         """
-        session = self._session(name)
-        semi_sync.enable_source(session, k, active_within=None, within=self._deadline)
-        return int(semi_sync.status(session, "rpl_semi_sync_source_no_tx", within=self._deadline))
+        return semi_sync.enable_source_and_count(self._session(name), k, within=self._deadline)
 
     def disable_semi_sync(self, name: str, *, applier_may_wait: bool = False) -> None:
         """Disable source-side semi-sync on a read-only server where no commit is waiting; see ``semi_sync.py``.

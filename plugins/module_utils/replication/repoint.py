@@ -174,10 +174,7 @@ def stop_receiver(session: Session, *, within: float) -> Threads:
     :raises HaError: ``receiver_still_on``.
     """
     deadline = Deadline(within)
-    threads = read_threads(session, within=deadline.left)
-    if not threads.configured:
-        return threads
-    # Even if it reads OFF: this also stops a receiver that has just failed or is about to start.
+    # Unconditionally: this also stops a receiver that is about to start, and does nothing without a channel.
     try:
         threads = _execute_and_read(session, ("STOP REPLICA IO_THREAD FOR CHANNEL ''", ()), within=deadline.left)
         if threads.receiver == OFF:

@@ -9,7 +9,6 @@ so that is refused wherever a client's commit could be waiting.
 from __future__ import annotations
 
 import time
-from typing import Optional
 
 from ..errors import HaError
 from ..server import dialect
@@ -17,6 +16,7 @@ from ..server.session import Session, Statement, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
 POLL_EVERY = 0.05
+_STATUS = "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME = %s"
 
 
 def variable(session: Session, name: str, *, within: float) -> str:
@@ -26,23 +26,34 @@ def variable(session: Session, name: str, *, within: float) -> str:
 
 def status(session: Session, name: str, *, within: float) -> str:
     """Read a status variable by its current name, such as ``rpl_semi_sync_source_status``; "" if it does not exist."""
-    row = session.one(
-        "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME = %s",
-        (variable(session, name, within=within),),
-        within=within,
-    )
+    row = session.one(_STATUS, (variable(session, name, within=within),), within=within)
     return str(row.get("value", ""))
 
 
 # --- the source side -------------------------------------------------------------------------------------------------
-def enable_source(session: Session, k: int, *, active_within: Optional[float], within: float) -> None:
-    """Make every commit wait for k acknowledgements. ``enabled`` is set last: MySQL assigns in statement order.
+def enable_source(session: Session, k: int, *, active_within: float, within: float) -> None:
+    """Make every commit wait for k acknowledgements.
 
-    :param active_within: seconds to wait until the server reports semi-sync as active; ``None`` skips that check. A
-        failover cannot afford it, because writes are blocked meanwhile, and does not need it: the heartbeat committed
-        with the membership record holds the resulting semi-sync state, which the next failover evaluates.
+    :param active_within: seconds to wait until the server reports semi-sync as active.
     :raises HaError: ``semi_sync_not_active``.
     """
+    session.execute(*_enable_statement(session, k, within), within=within)
+    _until_active(session, active_within, within)
+
+
+def enable_source_and_count(session: Session, k: int, *, within: float) -> int:
+    """Like ``enable_source`` in one round trip, for a failover. Return the server's count of unacknowledged commits.
+
+    It need not wait for semi-sync to become active: the heartbeat that is committed with the membership record holds
+    the resulting state, which the next failover evaluates.
+    """
+    count = _STATUS, (variable(session, "rpl_semi_sync_source_no_tx", within=within),)
+    (row,) = session.batch([_enable_statement(session, k, within), count], within=within)[-1]
+    return int(row["value"])
+
+
+def _enable_statement(session: Session, k: int, within: float) -> Statement:
+    """``enabled`` is set last: MySQL assigns in statement order."""
     values = {
         "rpl_semi_sync_source_wait_for_replica_count": k,
         "rpl_semi_sync_source_timeout": MAXIMUM_TIMEOUT_MS,
@@ -51,9 +62,7 @@ def enable_source(session: Session, k: int, *, active_within: Optional[float], w
         "rpl_semi_sync_source_enabled": 1,
     }
     assignments = ", ".join(f"GLOBAL {variable(session, name, within=within)} = %s" for name in values)
-    session.execute(f"SET {assignments}", tuple(values.values()), within=within)
-    if active_within is not None:
-        _until_active(session, active_within, within)
+    return f"SET {assignments}", tuple(values.values())
 
 
 def _until_active(session: Session, active_within: float, within: float) -> None:

@@ -10,9 +10,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import semi_sync
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_batch import Batches
 
 
-class Session:
+class Session(Batches):
     """A fake server's semi-sync. ``status``: its successive status values; the last one repeats."""
 
     name = "db1"
@@ -34,6 +35,8 @@ class Session:
         if values and values[0].endswith("_status"):
             self.asked += 1
             return {"value": self.status.pop(0) if len(self.status) > 1 else self.status[0]}
+        if values and values[0].endswith("_no_tx"):
+            return {"value": "7"}
         if "AS armed" in sql:
             return {"armed": self.row["armed"], "k": self.row["k"]}
         assert values == (f"rpl_semi_sync_{self.generation}_wait_sessions",)
@@ -43,7 +46,7 @@ class Session:
         self.log.append((sql, tuple(values)))
 
 
-def enable(session: Session, active_within: Optional[float]) -> None:
+def enable(session: Session, active_within: float) -> None:
     semi_sync.enable_source(session, 2, active_within=active_within, within=1)  # type: ignore[arg-type]
 
 
@@ -53,7 +56,7 @@ def disable(session: Session, **how: bool) -> None:
 
 def test_enable_is_one_statement_that_sets_enabled_last() -> None:
     session = Session()
-    enable(session, None)
+    assert semi_sync.enable_source_and_count(session, 2, within=1) == 7  # type: ignore[arg-type]
     ((sql, values),) = session.log
     assert [part.split()[1] for part in sql.removeprefix("SET ").split(", ")] == [
         "rpl_semi_sync_source_wait_for_replica_count",
