@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 from types import MappingProxyType
-from typing import Mapping, Sequence, Union
+from typing import Mapping, Optional, Sequence, Union
 
 from ..gtid import GtidSet, union
 from ..refusal import Reason, Refusal
@@ -119,6 +119,26 @@ def elect_new_primary(
     if best.unapplied:
         why.append(f"{len(best.unapplied)} transactions left to apply")
     return Elected(best.name, best.server_uuid, received, tuple(why))
+
+
+def dispensable_outlier(start: Start, servers: Sequence[ServerState], errant: Mapping[str, GtidSet]) -> Optional[str]:
+    """Return the only replica without which the received GTID sets are ordered, if the others suffice for the proof.
+
+    An interrupted promotion leaves such a replica: it stayed with the old primary, while the others received from the
+    elected server. What only it has cannot have been acknowledged, because k is then at least 2.
+
+    :param servers: the semi-sync replicas whose receivers are stopped.
+    """
+
+    def one_has_all(states: Sequence[ServerState]) -> bool:
+        received = union(s.received for s in states)
+        return any(received <= s.received for s in states)
+
+    compared = [s for s in servers if not errant.get(s.name)]
+    if len({s.server_uuid for s in servers}) <= max(start.required, start.locks) or one_has_all(compared):
+        return None
+    outliers = [s.name for s in compared if one_has_all([other for other in compared if other is not s])]
+    return outliers[0] if len(outliers) == 1 else None
 
 
 def choose_switchover_target(

@@ -18,7 +18,7 @@ from ..server.state import OFF, Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
-from ..topology.semi_sync_report import evaluate_heartbeat
+from ..topology.semi_sync_report import SemiSyncReport, evaluate_heartbeat, evaluate_primary
 from . import election, plan
 from .current_run import CarriedSemiSyncState, Run, require_k_replicas
 from .plan import Elected, NextTerm, Start
@@ -38,7 +38,7 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
     if start.needs_silence:
         with run.phase("silence"):
             _confirm_primary_down(run, start, observation)
-    frozen = _stop_receivers(run, start)
+    frozen = _leave_out_diverged(run, start, _stop_receivers(run, start))
     elected = _elect_and_apply(run, start, frozen)
     proof, state = _prove(run, start, frozen, elected)
     return _promote(run, start, frozen, elected, proof, state)
@@ -110,6 +110,17 @@ def _stop_receivers(run: Run, start: Start) -> Observation:
 
 
 # --- elect, apply, prove --------------------------------------------------------------------------------------------
+def _leave_out_diverged(run: Run, start: Start, frozen: Observation) -> Observation:
+    """Treat a replica that has diverged from all others as unreachable, if the failover can do without it."""
+    name = election.dispensable_outlier(
+        start, plan.stopped_replicas(start, frozen), _find_errant_gtids(run, start, frozen)
+    )
+    if name is None:
+        return frozen
+    run.report.notes.append(f"{name} has diverged from the other replicas, and is left out")
+    return dataclasses.replace(frozen, answers={n: answer for n, answer in frozen.answers.items() if n != name})
+
+
 def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
     """Elect the new primary and wait until it has applied everything. If it cannot, elect another."""
     excluded: dict[str, str] = {}
@@ -205,11 +216,22 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
             next_step="Run the failover again. The record is applied now and will be used.",
         )
     held = plan.stopped_replicas(start, again)
-    testimony = evaluate_heartbeat(start.term, now, held)
-    if testimony.reasons == ("semi_sync_unobserved",) and run.carried:
-        testimony = run.carried.if_applicable(start, now) or testimony
+    testimony = _semi_sync_state(run, start, now, held)
     facts = proofs.collect_proof_facts(start.term, now, held, testimony, at=run.effects.wall())
     return proofs.prove(start.term, now, held, testimony, facts), now
+
+
+def _semi_sync_state(run: Run, start: Start, elected: ServerState, held: Sequence[ServerState]) -> SemiSyncReport:
+    """Return the old primary's semi-sync state: from its heartbeat, from an earlier run, or from the server itself."""
+    unobserved = ("semi_sync_unobserved",)
+    report = evaluate_heartbeat(start.term, elected, held)
+    if report.reasons == unobserved and run.carried:
+        report = run.carried.if_applicable(start, elected) or report
+    if report.reasons == unobserved and start.cut:
+        primary = run.effects.observe([start.old_primary]).by_uuid(start.old_primary_uuid)
+        queried = evaluate_primary(start.term, elected, primary) if primary else report
+        report = queried if queried.holds else report
+    return report
 
 
 # --- promote --------------------------------------------------------------------------------------------------------

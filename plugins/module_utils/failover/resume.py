@@ -42,7 +42,7 @@ def resume_run(
         )
         promotion = _InterruptedPromotion(unfinished, promote, _start_from_record(promote["start"]), elected)
         return _roll_forward(run, promotion, observation, diagnosis)
-    _roll_back(run, unfinished, observation, diagnosis)
+    _roll_back(run, unfinished, observation)
     return None
 
 
@@ -72,6 +72,15 @@ def _lock_reachable(run: Run, names: Sequence[str], observation: Observation) ->
         run.effects.lock(reachable, len(reachable), run.request.lock_wait)
 
 
+def _lock_and_poll(run: Run, names: Sequence[str], observation: Observation) -> tuple[Observation, Diagnosis]:
+    """Lock the reachable ones of these members and poll again, because the lock's last holder may have changed them."""
+    _lock_reachable(run, names, observation)
+    after, diagnosis = run.poll()
+    if any(name in after.states and name not in observation.states for name in names):
+        _lock_reachable(run, names, after)
+    return after, diagnosis
+
+
 def _start_from_record(record: Mapping[str, Any]) -> Start:
     values: dict[str, Any] = dict(record)
     term = dict(values["term"])
@@ -83,18 +92,18 @@ def _start_from_record(record: Mapping[str, Any]) -> Start:
 
 
 # --- roll back ------------------------------------------------------------------------------------------------------
-def _roll_back(run: Run, unfinished: InterruptedRun, observation: Observation, diagnosis: Diagnosis) -> None:
+def _roll_back(run: Run, unfinished: InterruptedRun, observation: Observation) -> None:
     """Roll back a run that promoted no server: restore the old primary, or adopt the receivers that it stopped."""
     switch = unfinished.last("switch")
     if switch:
         start = _start_from_record(switch["start"])
-        _lock_reachable(run, start.acknowledgers, observation)
+        observation, diagnosis = _lock_and_poll(run, start.acknowledgers, observation)
         old = observation.states.get(start.old_primary)
         if old and diagnosis.term and diagnosis.term.revision == start.term.revision:
             ahead = [s for n, s in observation.states.items() if n in switch["ahead"]]
             switchover.undo_interrupted(run, start, old, ahead)
     else:
-        _lock_reachable(run, unfinished.stopped_receivers(), observation)
+        observation, diagnosis = _lock_and_poll(run, unfinished.stopped_receivers(), observation)
         run.frozen = [n for n in unfinished.stopped_receivers() if n in observation.states]
         if diagnosis.term and diagnosis.term.term == unfinished.term:
             _adopt_catch_ups(run, unfinished, observation)
@@ -145,6 +154,8 @@ def _roll_forward(
     run.report.old_primary, run.report.old_primary_uuid = start.old_primary, start.old_primary_uuid
     run.report.zero_loss, run.report.proof = promotion.record["zero_loss"], dict(promotion.record["proof"])
     run.report.accepted_by = promotion.record["accepted_by"]
+    if not diagnosis.term or diagnosis.term.revision <= start.term.revision:
+        observation, diagnosis = _lock_and_poll(run, start.acknowledgers, observation)
     state = observation.states.get(elected.name)
     if state is not None and state.server_uuid != elected.server_uuid:
         state = None
@@ -155,7 +166,6 @@ def _roll_forward(
             return _repoint_remaining(run, promotion, observation, state, term)
         run.journal.close_other(promotion.run, f"term {term.term} is in force")
         return None
-    _lock_reachable(run, start.acknowledgers, observation)
     if state is None or not _can_continue(run, promotion, observation, state):
         _start_over(run, promotion, observation)
         return None

@@ -8,6 +8,7 @@ semi-sync, is detected.
 
 While a large transaction or a global lock blocks all commits, no row can be written. The keeper then sends an
 out-of-band heartbeat to the semi-sync replicas (``server/out_of_band_heartbeat.py``), and the newer of the two counts.
+If neither is fresh and the primary is reachable, it is queried instead.
 
 Freshness is measured twice, each time on a single clock, so clock skew has no effect:
 
@@ -41,7 +42,7 @@ SMALLEST_TIMEOUT_MS = 86_400_000
 """One day. With a shorter timeout, semi-sync could have fallen back to asynchronous replication unobserved."""
 
 
-ROW, OUT_OF_BAND = "row", "word"
+ROW, OUT_OF_BAND, QUERY = "row", "word", "query"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,7 +51,7 @@ class SemiSyncReport:
 
     ``holds``: semi-sync had not degraded, as far as was reported. ``reasons``: problem codes, empty if it holds.
     ``heard_by``: the UUID of the replica with the worst gap. ``gap_primary``, ``gap_replica``: the two measured gaps in
-    seconds. ``way``: ``row`` for the heartbeat row, or ``word`` for the out-of-band heartbeat.
+    seconds. ``way``: ``row`` for the heartbeat row, ``word`` for the out-of-band heartbeat, or ``query``.
     """
 
     holds: bool
@@ -114,6 +115,34 @@ def evaluate_heartbeat(
     ):
         reasons.append("semi_sync_lost_count")
     return SemiSyncReport(not reasons, tuple(reasons), newest, uuid, round(gap_primary, 3), round(gap_replica, 3), way)
+
+
+def evaluate_primary(term: TermRow, elected: ServerState, primary: ServerState) -> SemiSyncReport:
+    """Evaluate the state of a reachable primary, which must have been read after the receivers were stopped.
+
+    A client gets OK only after the storage engine has committed. So nothing is lost if the elected server has the
+    primary's ``gtid_executed``, and the primary commits nothing more without k acknowledgements.
+    """
+    state = primary.semi_sync
+    beat = Heartbeat(
+        server_uuid=primary.server_uuid,
+        term=primary.term.term if primary.term else 0,
+        sequence=0,
+        written_at=primary.clock,
+        source_active=state.source_enabled and state.source_active,
+        no_tx=state.no_tx,
+        wait_count=state.wait_count,
+        wait_point=state.wait_point,
+        timeout_ms=state.timeout_ms,
+        clients=state.clients,
+        wait_no_replica=state.wait_no_replica,
+    )
+    reasons = list(degraded(term, beat))
+    if has_binlog_number_bug(primary.version) and log_number(primary.binary_log) > MAX_BINLOG_NUMBER:
+        reasons.append("semi_sync_lost_count")
+    if not primary.executed <= elected.executed:
+        reasons.append("semi_sync_unobserved")
+    return SemiSyncReport(not reasons, tuple(reasons), beat, way=QUERY)
 
 
 def _gaps_after_row(receiver: Receiver, row: Heartbeat) -> tuple[float, float]:

@@ -499,6 +499,25 @@ def at(number: int, received: int, executed: int | None = None, **changes: Any) 
     )
 
 
+def promoted_by_db2(number: int) -> ServerState:
+    return frozen(T, number, executed=gtids("1:1-100,2:1-3"))
+
+
+@pytest.mark.parametrize(
+    ("what", "servers", "required", "outlier"),
+    [
+        ("one stayed with the old primary", [*map(promoted_by_db2, (2, 4, 5)), at(3, 102)], 3, "db3"),
+        ("the proof needs all", [*map(promoted_by_db2, (2, 4, 5)), at(3, 102)], 4, None),
+        ("one is only behind", [*map(promoted_by_db2, (2, 4, 5)), at(3, 99)], 3, None),
+        ("two stayed", [*map(promoted_by_db2, (2, 4)), at(3, 102), at(5, 101)], 3, None),
+        ("either could be left out", [promoted_by_db2(2), at(3, 102), at(4, 100), at(5, 100)], 3, None),
+    ],
+)
+def test_one_diverged_replica_is_left_out_if_the_others_suffice(what, servers, required, outlier) -> None:
+    start = dataclasses.replace(begun(), required=required)
+    assert election.dispensable_outlier(start, servers, {}) == outlier
+
+
 OPEN = {"read_only": False, "super_read_only": False}
 FILTERS = {"@filter.channel:.replicate_ignore_db": "big"}
 PRIORITIES = (member(2, priority=10), member(3, priority=200), member(4, priority=100))

@@ -136,6 +136,8 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
     [
         pytest.param(5946, id="the primary is not in the inventory of a switchover"),
         pytest.param(7401, id="an unlocked replica is started during a failover"),
+        pytest.param(4806, id="the elected server restarts while one replica is still with the old primary"),
+        pytest.param(7354, id="the old primary returns after its replicas were re-pointed"),
     ],
 )
 def test_rare_history(seed: int) -> None:

@@ -15,6 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sy
     FRESH_WITHIN,
     SMALLEST_TIMEOUT_MS,
     evaluate_heartbeat,
+    evaluate_primary,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sync_report import (
     SemiSyncReport as Judgement,
@@ -22,7 +23,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sy
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .situations import NOW, beat, frozen, gtids, receiver, term, uuid
+from .situations import NOW, beat, frozen, gtids, primary, receiver, term, uuid
 
 TERM = term(4, 2, no_tx_base=7)
 
@@ -284,3 +285,20 @@ def test_clock_skew_has_no_effect_on_out_of_band_heartbeats(primary: int, replic
     assert evaluate_heartbeat(
         TERM, elected, [dataclasses.replace(heard, out_of_band_heartbeats=(out_of_band,))]
     ).holds is (ago < FRESH_WITHIN)
+
+
+@pytest.mark.parametrize(
+    ("executed", "semi_sync", "reasons"),
+    [
+        ("1:1-100", {}, ()),
+        ("1:1-101", {}, ("semi_sync_unobserved",)),
+        ("1:1-100", {"source_enabled": False}, ("semi_sync_was_off",)),
+        ("1:1-100", {"wait_count": 1}, ("semi_sync_waited_for_fewer",)),
+        ("1:1-100", {"no_tx": 8}, ("semi_sync_had_degraded",)),
+    ],
+)
+def test_reachable_primary_reports_its_own_state(executed, semi_sync, reasons) -> None:
+    state = primary(TERM, executed=gtids(executed))
+    state = dataclasses.replace(state, semi_sync=dataclasses.replace(state.semi_sync, **semi_sync))
+    judged = evaluate_primary(TERM, witness(), state)
+    assert (judged.holds, judged.reasons, judged.way) == (not reasons, reasons, "query")
