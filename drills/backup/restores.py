@@ -70,10 +70,11 @@ def drop_table(cluster: Cluster, options: DrillOptions) -> Outcome:
 
 @contextmanager
 def _writing(cluster: Cluster, name: str) -> Iterator[Session]:
-    """Open a session with the application's account."""
+    """Open a session with the application's account. On a new lab, the writer may not have created the schema yet."""
     (member,) = (each for each in cluster.access.members if each.name == name)
     session = Session.connect(name, member.host, member.replication_port, cluster.access.writer, within=10.0)
     try:
+        session.execute("CREATE DATABASE IF NOT EXISTS lossless_drill", within=60.0)
         yield session
     finally:
         session.close()
