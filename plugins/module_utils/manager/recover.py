@@ -303,8 +303,9 @@ def _old_primary_fields(report: Report) -> dict[str, Any]:
 
 
 def failure(error: HaError, outcome: str) -> dict[str, Any]:
-    """Return the history fields that describe an error."""
-    reasons = error.evidence.get("reasons") or [{"code": error.code, "message": error.message}]
+    """Return the history fields that describe an error. Only a refusal's ``reasons`` have codes; others are text."""
+    coded = [reason for reason in error.evidence.get("reasons") or () if isinstance(reason, Mapping)]
+    reasons = coded or [{"code": error.code, "message": error.message}]
     return {
         "outcome": outcome,
         "refusal": [str(reason["message"]) for reason in reasons],

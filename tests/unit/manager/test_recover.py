@@ -290,3 +290,9 @@ def test_unreachable_hook_url_is_only_recorded(cluster: ClusterConfig, history: 
 @pytest.mark.parametrize(("round_trip", "deadline"), [(0.025, 1.5), (0.25, 3.0)])
 def test_deadline_follows_the_measured_round_trip(cluster: ClusterConfig, round_trip: float, deadline: float) -> None:
     assert recover.request_for(cluster, Cause(round_trip=round_trip)).deadline == deadline
+
+
+def test_error_whose_reasons_are_text_is_recorded_with_its_own_code() -> None:
+    error = HaError("not_primary_after_all", "db2 was promoted, but is gone", evidence={"reasons": ["no answer"]})
+    recorded = recover.failure(error, "failed")
+    assert (recorded["codes"], recorded["refusal"]) == (["not_primary_after_all"], [error.message])
