@@ -124,8 +124,8 @@ def elect_new_primary(
 def dispensable_outlier(start: Start, servers: Sequence[ServerState], errant: Mapping[str, GtidSet]) -> Optional[str]:
     """Return the only replica without which the received GTID sets are ordered, if the others suffice for the proof.
 
-    An interrupted promotion leaves such a replica: it stayed with the old primary, while the others received from the
-    elected server. What only it has cannot have been acknowledged, because k is then at least 2.
+    It has errant transactions, or it stayed with the old primary while the others followed an interrupted promotion.
+    What only it has cannot have been acknowledged, because k is then at least 2.
 
     :param servers: the semi-sync replicas whose receivers are stopped.
     """
@@ -135,9 +135,12 @@ def dispensable_outlier(start: Start, servers: Sequence[ServerState], errant: Ma
         return any(received <= s.received for s in states)
 
     compared = [s for s in servers if not errant.get(s.name)]
-    if len({s.server_uuid for s in servers}) <= max(start.required, start.locks) or one_has_all(compared):
+    if len({s.server_uuid for s in servers}) <= max(start.required, start.locks):
         return None
-    outliers = [s.name for s in compared if one_has_all([other for other in compared if other is not s])]
+    if one_has_all(compared):
+        outliers = [s.name for s in servers if s not in compared]
+    else:
+        outliers = [s.name for s in compared if one_has_all([other for other in compared if other is not s])]
     return outliers[0] if len(outliers) == 1 else None
 
 

@@ -10,8 +10,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 
-from .runs import FILTER, after_crash_with_one_ahead, boundaries, check, commit_on_all_writable, run
-from .simulated import Cluster, Killed
+from .runs import FILTER, after_crash, after_crash_with_one_ahead, boundaries, check, commit_on_all_writable, run
+from .simulated import Cluster, Killed, one
 
 FAILOVER = Request(EMERGENCY)
 CITIES = {f"db{n}": {"city": city} for n, city in enumerate(["Berlin", "Bonn", " berlin", "Bonn", "Kiel"], 1)}
@@ -129,3 +129,27 @@ def test_leaving_the_city_is_refused_without_approval(tmp_path, lost):
         run(cluster, Request(EMERGENCY, stay_in_city=True), tmp_path)
     assert refused.value.code == "other_city_needs_approval"
     assert run(cluster, FAILOVER, tmp_path).new_primary == "db4"
+
+
+def after_crash_with_errant_db3(size, k):
+    cluster = after_crash(size, k)
+    errant = cluster.servers["db3"]
+    errant.executed |= one(errant.uuid, 1)
+    return cluster
+
+
+def test_errant_replica_is_left_out_if_the_others_suffice(tmp_path):
+    cluster = after_crash_with_errant_db3(5, 2)
+    report = run(cluster, FAILOVER, tmp_path)
+    assert (report.new_primary, report.zero_loss, list(report.errant)) == ("db2", "proven", ["db3"])
+    assert cluster.lost("db2") == []
+    assert sources(cluster)["db3"] == ("db1", "OFF")
+
+
+def test_errant_replica_that_is_needed_is_found_before_any_replica_is_repointed(tmp_path):
+    """In vitessio/vitess#21187, it is counted as a semi-sync replica of the new primary."""
+    cluster = after_crash_with_errant_db3(3, 1)
+    with pytest.raises(Refused) as refused:
+        run(cluster, FAILOVER, tmp_path)
+    assert refused.value.code == "diverged"
+    assert {source for source, _receiver in sources(cluster).values()} == {"db1"}
