@@ -35,6 +35,19 @@ def environment() -> dict[str, str]:
     )
 
 
+def make(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        ["make", *arguments],
+        cwd=ROOT,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=3600,
+        check=False,
+    )
+
+
 def start(*command: str, into: Path) -> subprocess.Popen[bytes]:
     """Start a command of the virtual environment from the root of the checkout; both streams go into that file."""
     with into.open("wb") as stream:

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from collections.abc import Iterator
 
 import pytest
@@ -18,31 +17,18 @@ pytestmark = pytest.mark.long
 REPORT = playbooks.ROOT / "build" / "drill" / "report.json"
 
 
-def make(*arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        ["make", *arguments],
-        cwd=playbooks.ROOT,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=3600,
-        check=False,
-    )
-
-
 @pytest.fixture(scope="module", autouse=True)
 def lab_is_removed() -> Iterator[None]:
     """Remove the eleven hosts afterwards: even idle, they would slow the later tests."""
     yield
-    make("lab-down", "LAB_COMPANION=distance")
+    playbooks.make("lab-down", "LAB_COMPANION=distance")
 
 
 # A mutant follows its drill, so that each layout is deployed once.
 @pytest.mark.parametrize(("drill", "mutant"), [(name, mutant) for name in DRILLS for mutant in ("", *mutants.of(name))])
 def test_drill_passes_and_its_mutant_fails_the_expected_check(drill: str, mutant: str) -> None:
     REPORT.unlink(missing_ok=True)
-    done = make("drill", f"SCENARIO={drill}", f"MUTANT={mutant}")
+    done = playbooks.make("drill", f"SCENARIO={drill}", f"MUTANT={mutant}")
     assert "the cluster is healthy" in done.stdout, playbooks.end(done.stdout)
     report = json.loads(REPORT.read_text())
     holds = {check["name"]: check["holds"] for check in report["checks"]}

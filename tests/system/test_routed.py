@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from typing import Any
 
 import pytest
@@ -17,16 +16,7 @@ REPORT = playbooks.ROOT / "build" / "drill" / "report.json"
 
 def drill(scenario: str, mutant: str = "") -> tuple[int, dict[str, Any]]:
     REPORT.unlink(missing_ok=True)
-    done = subprocess.run(
-        ["make", "drill", f"SCENARIO={scenario}", f"MUTANT={mutant}"],
-        cwd=playbooks.ROOT,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=2400,
-        check=False,
-    )
+    done = playbooks.make("drill", f"SCENARIO={scenario}", f"MUTANT={mutant}")
     assert "the cluster is repaired" in done.stdout, playbooks.end(done.stdout)
     return done.returncode, json.loads(REPORT.read_text())
 

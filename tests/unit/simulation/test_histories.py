@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import os
 import threading
 
@@ -108,6 +109,23 @@ def test_interrupted_registration_of_an_old_primary_is_finished() -> None:
 def test_reported_situation_needs_no_operator(places: str, k: int, faults: tuple[Fault, ...], promotions: int) -> None:
     ended = history.run(written(places, k, *faults))
     assert (ended.failure, ended.promotions, ended.actions) == ("", promotions, ()), ended.describe()
+
+
+def test_lagging_replica_in_the_same_city_is_promoted() -> None:
+    """As in openark/orchestrator#1299, where the failover fails because another region is further ahead."""
+    faults = (Fault("slow_receiver", "db2", lasts=3), Fault("crash", lasts=12, after=2))
+    ended = history.run(written(FIVE_IN_THREE_CITIES, 2, *faults))
+    assert (ended.failure, ended.actions) == ("", ()), ended.describe()
+    assert any("db2 is primary in term 2 (proven)" in event.text for event in ended.events), ended.describe()
+
+
+@pytest.mark.parametrize("seconds_off", list(itertools.permutations((4, 12, 20))))
+def test_cities_power_up_in_any_order(seconds_off: tuple[int, ...]) -> None:
+    """As in patroni/patroni#2222, where only the last leader's return ends the outage."""
+    cities = zip(("db1", "db3", "db5"), seconds_off, strict=True)
+    faults = [Fault("power_off", name, "city", lasts=lasts, after=0.01) for name, lasts in cities]
+    ended = history.run(written(FIVE_IN_THREE_CITIES, 2, *faults))
+    assert (ended.failure, ended.actions) == ("", ()), ended.describe()
 
 
 def test_read_replica_that_is_ahead_does_not_delay_the_failover() -> None:
