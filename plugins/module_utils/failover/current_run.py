@@ -158,10 +158,10 @@ class Run:
             old_primary_uuid=carried.old_primary_uuid,
         )
 
-    def record_catch_up(self, state: ServerState, donor: str, old_primary: Member) -> None:
-        """Journal that this replica leaves the old primary, so that it is re-pointed back if nothing is promoted."""
-        self.journal.write(CATCH_UP, member=state.name, donor=donor, source=dataclasses.asdict(old_primary))
-        self._former_sources[state.name] = state, old_primary
+    def record_catch_up(self, state: ServerState, donor: str, source: Member) -> None:
+        """Journal that this replica leaves its source, so that it is re-pointed back if nothing is promoted."""
+        _state, first_source = self._former_sources.setdefault(state.name, (state, source))
+        self.journal.write(CATCH_UP, member=state.name, donor=donor, source=dataclasses.asdict(first_source))
 
     # --- refusing ----------------------------------------------------------------------------------------------------
     def refuse(self, refusal: Refusal) -> NoReturn:

@@ -165,8 +165,7 @@ def _catch_up(run: Run, start: Start, frozen: Observation, elected: Elected) -> 
         run.refuse(refusal)
     run.carry(CarriedSemiSyncState(proof.testimony, elected.received, start.term.revision, start.old_primary_uuid))
     state = frozen.states[elected.name]
-    old_primary = next(m for m in start.term.members if m.server_uuid == start.old_primary_uuid)
-    run.record_catch_up(state, elected.donor, old_primary)
+    run.record_catch_up(state, elected.donor, plan.source_of(state, start.term))
     run.effects.keep_locks()
     error = (
         run.effects.repoint_replicas([state], run.member(elected.donor), acknowledge=True)[state.name]

@@ -553,6 +553,16 @@ def stopped_replicas(start: Start, observation: Observation) -> tuple[ServerStat
     )
 
 
+def source_of(replica: ServerState, term: TermRow) -> Member:
+    """Return the member that the replica is pointed to: the primary, or the server of an interrupted promotion.
+
+    In the second case it must not go back to the primary, because that promotion may yet turn out to be complete.
+    """
+    address = (replica.receiver.source_host, replica.receiver.source_port) if replica.receiver else None
+    primary = next(m for m in term.members if m.server_uuid == term.primary_uuid)
+    return next((m for m in term.members if (m.host, m.replication_port) == address), primary)
+
+
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:
     """Return whether the old primary still cannot acknowledge commits.
 
