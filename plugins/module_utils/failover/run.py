@@ -178,6 +178,20 @@ def _run_under_host_lock(run: Run) -> Report:
         raise
     if run.request.mode == EMERGENCY:
         return emergency.replace_primary(run, start, observation)
+    return _switch_over(run)
+
+
+def _switch_over(run: Run) -> Report:
+    """Plan again under the lock, because its last holder may have changed the cluster, and then switch over.
+
+    An emergency failover need not: it polls after stopping the receivers, and its proof checks the membership record.
+    """
+    observation, diagnosis = run.poll()
+    if _already_primary(run, diagnosis):
+        run.journal.write(END, how="yielded")
+        return run.report
+    start = _plan_run(run, observation, diagnosis)
+    run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait)
     return switchover.move_primary(run, start, observation)
 
 

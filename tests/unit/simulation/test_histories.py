@@ -157,6 +157,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(4806, id="the elected server restarts while one replica is still with the old primary"),
         pytest.param(7354, id="the old primary returns after its replicas were re-pointed"),
         pytest.param(56197, id="a catch-up is undone after an interrupted promotion"),
+        pytest.param(11898, id="the membership record changes while a switchover waits for the lock"),
     ],
 )
 def test_rare_history(seed: int) -> None:
