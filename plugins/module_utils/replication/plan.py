@@ -545,8 +545,8 @@ class Planner:
         return not self._wants_acknowledger(state.name) and self._is_locked(account_of(self.desired, state))
 
     def _replacement_comes_first(self) -> bool:
-        """Return whether a semi-sync replica can become a read replica only after a new one has replaced it."""
-        leaving = [s for s in self.served if s.server_uuid in self.registered and s not in self.acknowledgers]
+        """Return whether a semi-sync replica can leave, or become a read replica, only after its replacement."""
+        leaving = [s for s in self.others if s.server_uuid in self.registered and not self._wants_acknowledger(s.name)]
         newcomers = [s for s in self.acknowledgers if s.server_uuid not in self.registered]
         staying = self._active(s.server_uuid for s in self.acknowledgers if s.server_uuid in self.registered)
         return bool(leaving and newcomers) and len(staying) < self._k and not any(map(self._is_leaving, leaving))
@@ -599,6 +599,7 @@ class Planner:
             for s in self.replicas
             if s.server_uuid in stay or s.server_uuid not in self.registered
         }
+        claimed |= {account_of(self.desired, s) for s in self.others if s.server_uuid in stay}
         claimed.add(account_of(self.desired, self.primary))
         replaced = {m.name for uuid, m in self.registered.items() if uuid not in stay}
         claimed -= {

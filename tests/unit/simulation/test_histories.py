@@ -158,6 +158,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(7354, id="the old primary returns after its replicas were re-pointed"),
         pytest.param(56197, id="a catch-up is undone after an interrupted promotion"),
         pytest.param(11898, id="the membership record changes while a switchover waits for the lock"),
+        pytest.param(12584, id="one run of site replaces the only semi-sync replica"),
     ],
 )
 def test_rare_history(seed: int) -> None:
