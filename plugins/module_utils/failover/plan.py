@@ -17,6 +17,7 @@ from ..server.state import NOT_SUPPORTED, ON, REFUSED, Member, NoAnswer, Observa
 from ..topology import diagnose as verdicts
 from ..topology import durability
 from ..topology.diagnose import Diagnosis
+from ..topology.lineage import first_term_of_timeline
 from ..topology.proof import PROVEN, Proof, why_not_stopped
 
 PLANNED, EMERGENCY = "planned", "emergency"
@@ -238,7 +239,7 @@ def ended_elsewhere(request: Request, begun: Sequence[int], diagnosis: Diagnosis
 
     The term counts promotions, so a term later than theirs shows, without any clock, that a server was promoted by them
     or after they began. That primary must be serving: if it has died since, or waits for acknowledgements that do not
-    arrive, another failover is needed.
+    arrive, another failover is needed. After a cluster restore it may still be read-only.
 
     :param begun: the terms under which those runs started; 0 for a run that did not record it.
     :returns: None if a decision is still needed. That is always so for a named target and for a switchover.
@@ -248,7 +249,9 @@ def ended_elsewhere(request: Request, begun: Sequence[int], diagnosis: Diagnosis
     if not any_target or term is None or not begun or not all(0 < started_in < term.term for started_in in begun):
         return None
     primary = diagnosis.servers.get(diagnosis.primary or "")
-    serves = primary is not None and primary.verdict == verdicts.PRIMARY and diagnosis.verdict != verdicts.BLOCKED
+    restored = max(begun) < first_term_of_timeline(term.term)
+    expected = (verdicts.PRIMARY, verdicts.PRIMARY_READ_ONLY) if restored else (verdicts.PRIMARY,)
+    serves = primary is not None and primary.verdict in expected and diagnosis.verdict != verdicts.BLOCKED
     return term if serves else None
 
 

@@ -16,6 +16,7 @@ from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.diagnose import Diagnosis
+from ..topology.lineage import first_term_of_timeline
 from . import emergency, plan, switchover
 from .current_run import CATCH_UP, CarriedSemiSyncState, Run
 from .plan import EMERGENCY, PLANNED, Elected, Start
@@ -32,6 +33,10 @@ def resume_run(
 
     :returns: the report, if that also fulfils this run's request; None if this run starts from a clean state.
     """
+    if diagnosis.term and 0 < unfinished.term < first_term_of_timeline(diagnosis.term.term):
+        # The cluster was restored since: its members are other servers, even if they have the same names.
+        run.journal.close_other(unfinished, f"term {diagnosis.term.term} is in force")
+        return None
     carried = unfinished.last(TESTIMONY)
     if carried:
         _carry_over(run, carried)

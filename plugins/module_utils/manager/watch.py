@@ -602,7 +602,7 @@ class Manager:
                 WARNING, f"{name}: {ended['new_primary']} is primary in term {ended['term']} ({ended['zero_loss']})"
             )
         elif ended["outcome"] == policy.SUPERSEDED:
-            self._log(INFO, f"{name}: nothing left to do: {'; '.join(ended['notes'])}")
+            self._log(INFO, f"{name}: {'; '.join(ended['notes'])}")
         else:
             self._log(ERROR, f"{name}: {ended['outcome']}: {'; '.join(ended['refusal'])}")
         cluster = self._clusters.get(name)

@@ -932,3 +932,10 @@ def test_interrupted_runs_completed_elsewhere_leave_nothing_to_do(
     seen = Diagnosis(change.get("whole", "lossless"), (), "db2", T.primary_uuid, row, {"db2": server}, None)
     found = plan.ended_elsewhere(Request(**{"mode": EMERGENCY, **request_}), begun_terms, seen)
     assert found == (row if ended else None), what
+
+
+@pytest.mark.parametrize(("new_term", "ended"), [(2, False), (1_000_001, True)])
+def test_restore_supersedes_an_interrupted_run_before_writes_resume(new_term: int, ended: bool) -> None:
+    row = term(3, 1, term=new_term)
+    seen = replaced(healthy(row), primary(row, read_only=True, super_read_only=True))
+    assert (plan.ended_elsewhere(Request(EMERGENCY), [1], diagnose(seen)) == row) is ended
