@@ -25,10 +25,14 @@ _TRADITIONAL_EXPLAIN = "/*!80032 , explain_format = TRADITIONAL */"
 
 
 class Found(NamedTuple):
-    """``path``: empty if the program is not installed; ``version``: the version that it reports."""
+    """``path``: empty if the program is not installed; ``version``: the version that it reports.
+
+    ``error``: why it cannot be run, or empty.
+    """
 
     path: str = ""
     version: str = ""
+    error: str = ""
 
 
 def find(name: str) -> str:
@@ -46,9 +50,14 @@ def program_of(name: str, given: str) -> Found:
         # Without --no-defaults, mysqld would read the option files of a server on this host.
         command = [path, "--no-defaults", "--version"] if name.startswith("mysql") else [path, "--version"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=_VERSION_WITHIN, check=False)
-    except (OSError, subprocess.TimeoutExpired):
-        return Found(path)
-    return Found(path, version_in(done.stdout + done.stderr))
+    except OSError as error:
+        return Found(path, error=error.strerror or str(error))
+    except subprocess.TimeoutExpired:
+        return Found(path, error=f"it did not report its version within {_VERSION_WITHIN:g} s")
+    version = version_in(done.stdout + done.stderr)
+    if done.returncode and not version:
+        return Found(path, error=done.stderr.strip()[-300:] or f"exit status {done.returncode}")
+    return Found(path, version)
 
 
 def version_in(output: str) -> str:

@@ -168,6 +168,7 @@ AGAINST: list[tuple[World, str]] = [
     (World().host(free=10 << 30), "disk_space_short"),
     (World().host(program=Program("mysqld", "8.4.5")), "versions_differ"),
     (World().host(program=Program("mysqld", "9.7.4")), "versions_differ"),
+    (World().host(program=Program("mysqld", error="Operation not permitted")), "backup_program_unfit"),
     (World("mysqldump").host(program=Program("mysqldump", "8.0.46")), "backup_program_unfit"),
     (World("mysqldump").host(program=Program("mysqldump", "10.11.14-MariaDB")), "backup_program_unfit"),
     (World("xtrabackup").host(source=uuid(2)).ask(source="db3"), "not_on_donors_host"),

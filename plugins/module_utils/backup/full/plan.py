@@ -33,10 +33,14 @@ BUSY = 16
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """A program on this host. ``path``: empty if it is not installed; ``version``: the version that it reports."""
+    """A program on this host. ``path``: empty if it is not installed; ``version``: the version that it reports.
+
+    ``error``: why it cannot be run, or empty.
+    """
 
     path: str = ""
     version: str = ""
+    error: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -235,7 +239,14 @@ class _Checks:
         method = self.options.method
         evidence = {"program": program.path, "version": program.version, "server": state.version}
         program_version, server_version = version_tuple(program.version), version_tuple(state.version)
-        if method in (CLONE, MYSQLDUMP) and "mariadb" in program.version.lower():
+        if program.error:
+            yield _reason(
+                "backup_program_unfit",
+                f"cannot run {program.path}: {program.error}",
+                "Check its permissions, its libraries, and that the service's bounding set has its file capabilities.",
+                **evidence,
+            )
+        elif method in (CLONE, MYSQLDUMP) and "mariadb" in program.version.lower():
             yield _reason(
                 "backup_program_unfit",
                 f"{program.path} is from MariaDB ({program.version})",
