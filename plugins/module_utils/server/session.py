@@ -34,6 +34,9 @@ try:
 except ImportError:
     PYMYSQL_IMPORT_ERROR = traceback.format_exc()
 
+OLDEST_PYMYSQL = (1, 0, 2)
+"""Older releases lack the TLS arguments."""
+
 Row = dict[str, Any]
 Statement = tuple[str, Sequence[Any]]
 """SQL and its values."""
@@ -185,6 +188,26 @@ def _dial(host: str, port: int, within: float) -> socket.socket:
     return dialled
 
 
+def _require_pymysql() -> None:
+    """:raises HaError: ``pymysql_missing``, ``pymysql_too_old``."""
+    if PYMYSQL_IMPORT_ERROR:
+        raise HaError(
+            "pymysql_missing",
+            "PyMySQL is not installed for this Python interpreter",
+            next_step="Install python3-pymysql (and python3-cryptography) on that host.",
+        )
+    # __version__ imitates that of mysqlclient.
+    installed = tuple(pymysql.VERSION[:3])
+    if installed < OLDEST_PYMYSQL:
+        found, required = (".".join(map(str, version)) for version in (installed, OLDEST_PYMYSQL))
+        raise HaError(
+            "pymysql_too_old",
+            f"this Python interpreter has PyMySQL {found}, but {required} or later is required",
+            next_step="Install a newer PyMySQL on that host. On RHEL 8 and 9, install python3.11-PyMySQL and"
+            " python3.11-cryptography, and set ansible_python_interpreter to /usr/bin/python3.11.",
+        )
+
+
 class Session:
     """A MySQL connection: call ``Session.connect``, then ``query`` or ``execute``, then ``close``.
 
@@ -226,12 +249,7 @@ class Session:
             string could then hold several statements.
         :raises ConnectFailed: with ``kind``, which is ``not_supported`` for an unsupported server.
         """
-        if PYMYSQL_IMPORT_ERROR:
-            raise HaError(
-                "pymysql_missing",
-                "PyMySQL is not installed for this Python interpreter",
-                next_step="Install python3-pymysql (and python3-cryptography) on that host.",
-            )
+        _require_pymysql()
         arguments: dict[str, Any] = {
             "user": login.user,
             # PyMySQL would encode a str as latin1, but the server hashed the password as UTF-8.

@@ -7,11 +7,6 @@
   check_mode: false
   failed_when: false
 
-- name: Off-site | Update the package index
-  ansible.builtin.apt:
-    update_cache: true
-  when: __backup_rclone.rc != 0 and ansible_facts.os_family == 'Debian'
-
 - name: Off-site | Install rclone
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
@@ -19,6 +14,25 @@
   vars:
     server_install: [rclone]
   when: __backup_rclone.rc != 0
+
+- name: Off-site | Read the version of the new rclone
+  ansible.builtin.command:
+    argv: [rclone, version]
+  register: __backup_rclone_installed
+  changed_when: false
+  when: __backup_rclone.rc != 0
+
+- name: Off-site | Refuse an rclone that cannot verify its uploads
+  ansible.builtin.fail:
+    msg: >-
+      {{ inventory_hostname }} has rclone {{ __backup_rclone_version }}, but off-site backups need
+      {{ __backup_oldest_rclone }} or later. Install a current release (https://rclone.org/downloads/), and run the
+      playbook again.
+  when: __backup_rclone_version != '' and __backup_rclone_version is version(__backup_oldest_rclone, '<')
+  vars:
+    __backup_rclone_version: >-
+      {{ (__backup_rclone.stdout ~ __backup_rclone_installed.stdout | default(''))
+         | regex_findall('rclone v?([0-9]+(?:[.][0-9]+)+)') | first | default('') }}
 
 - name: Off-site | Create the off-site group
   ansible.builtin.group:

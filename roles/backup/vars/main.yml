@@ -128,3 +128,4 @@ __backup_against: >-
   {%- set _ = found.append('The full backup ' ~ each.__backup_item ~ ' cannot run now: ' ~ each.stderr) -%}
   {%- endfor -%}
   {{ found }}
+__backup_oldest_rclone: "1.60"

@@ -7,9 +7,12 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import config
+
+from .rendering import evaluated, tasks
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "backup"
 
@@ -40,3 +43,30 @@ def test_offsite_program_parses_rendered_config(tmp_path: Path) -> None:
     unit = rendered("offsite.service.j2", backup_directory="/srv/backup").splitlines()
     assert "User=lossless-mysql-backup-offsite" in unit and "Group=lossless-mysql-backup-read" in unit
     assert any(line.endswith(".offsite.copy --config /etc/lossless-mysql-ha/backup/offsite.json") for line in unit)
+
+
+@pytest.mark.parametrize(
+    ("before", "installed", "refused"),
+    [
+        ("rclone v1.53.3-DEV\n- os/arch: linux/amd64\n- go version: go1.18.1", None, True),
+        ("", "rclone v1.53.3-DEV", True),
+        ("rclone v1.60.1-DEV\n- os/version: debian 12.8", None, False),
+        ("", "rclone v1.100.0", False),
+        ("", None, False),
+    ],
+)
+def test_old_rclone_is_refused(before: str, installed: str | None, refused: bool) -> None:
+    task = tasks("backup", "offsite_install")["Off-site | Refuse an rclone that cannot verify its uploads"]
+    results = {
+        "__backup_rclone": {"stdout": before},
+        "__backup_rclone_installed": {"skipped": True} if installed is None else {"stdout": installed},
+    }
+    assert evaluated("backup", trust_as_template(f"{{{{ {task['when']} }}}}"), results, task["vars"]) is refused
+
+
+@pytest.mark.parametrize(
+    ("unit", "bounding_set"), [("full@", "CAP_SYS_NICE"), ("verification@", "CAP_SYS_NICE"), ("stream", "")]
+)
+def test_only_units_that_start_mysqld_admit_its_file_capability(unit: str, bounding_set: str) -> None:
+    lines = rendered(f"{unit}.service.j2", backup_python="python3").splitlines()
+    assert {f"CapabilityBoundingSet={bounding_set}", "AmbientCapabilities=", "NoNewPrivileges=yes"} <= set(lines)

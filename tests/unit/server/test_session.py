@@ -673,3 +673,10 @@ def test_missing_ca_file_is_a_tls_failure(tmp_path: Path) -> None:
         Session.connect("db1", "127.0.0.1", 9, login, within=0.5)
     assert caught.value.kind == "tls_failed"
     assert caught.value.evidence["ca"] == login.ca
+
+
+def test_pymysql_of_rhel_9_is_refused_by_name(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sessions.pymysql, "VERSION", (0, 10, 1, None))
+    with pytest.raises(HaError, match=r"PyMySQL 0\.10\.1, but 1\.0\.2") as caught:
+        opened()
+    assert caught.value.code == "pymysql_too_old"
