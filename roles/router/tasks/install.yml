@@ -37,6 +37,10 @@
     group: root
     mode: "0755"
 
+- name: Install | Allow Router's directories in AppArmor
+  ansible.builtin.include_tasks: apparmor.yml
+  when: ansible_facts.apparmor.status | default('disabled') == 'enabled'
+
 - name: Install | Install the library of the health check
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server

@@ -4,6 +4,7 @@ __router_home: /var/lib/lossless-mysql-ha-router
 __router_tls: /etc/lossless-mysql-ha/router
 __router_unit: lossless-mysql-ha-router
 __router_check: /usr/local/bin/mysql-ha-router-check
+__router_apparmor_profile: /etc/apparmor.d/usr.bin.mysqlrouter
 __router_keys: [name, state, port, bind_address, sockets, max_connections, options]
 __router_instances: "{{ lookup('lossless.mysql_ha.value', 'router_instances') }}"
 __router_packages:

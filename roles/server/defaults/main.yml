@@ -13,6 +13,9 @@ server_mysql_apt_uri: "https://repo.mysql.com/apt/{{ ansible_facts.distribution 
 server_mysql_apt_suite: "{{ ansible_facts.distribution_release }}"
 server_mysql_apt_component: "mysql-{{ __server_mysql_line }}{{ __server_long_term }}"
 server_mysql_yum_baseurl: "https://repo.mysql.com/yum/mysql-{{ __server_mysql_line }}-community/el/{{ __server_release }}/$basearch/"
+server_mysql_tools_yum_baseurl: >-
+  {{ server_mysql_yum_baseurl | replace('/mysql-' ~ __server_mysql_line ~ '-community/',
+     '/mysql-tools' ~ ('' if __server_mysql_line == '8.0' else '-' ~ __server_mysql_line) ~ '-community/') }}
 server_mysql_key: https://repo.mysql.com/RPM-GPG-KEY-mysql-2025
 server_percona_product: "ps-{{ '9x-innovation' if __server_mysql_line == 'innovation' else __server_series | replace('.', '') ~ __server_long_term }}"
 server_percona_apt_uri: "https://repo.percona.com/{{ server_percona_product }}/apt"

@@ -51,6 +51,10 @@ argument_specs:
         description:
           - Repository of MySQL for the RHEL family.
         type: str
+      server_mysql_tools_yum_baseurl:
+        description:
+          - Repository of MySQL Router for the RHEL family. By default, it is next to the server's.
+        type: str
       server_mysql_key:
         description:
           - URL or path of the key that signs the repository of MySQL.

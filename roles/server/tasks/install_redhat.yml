@@ -1,4 +1,11 @@
 ---
+- name: Install | Refuse MySQL Router from the distribution
+  ansible.builtin.fail:
+    msg: >-
+      {{ ansible_facts.distribution }} does not package MySQL Router. For {{ inventory_hostname }}, set
+      mysql_ha_install_from to mysql_repository or percona_repository, or to present if you install it yourself.
+  when: server_install_from == 'distribution' and 'mysql-router' in server_packages
+
 - name: Install | Add the MySQL repository
   ansible.builtin.yum_repository:
     name: mysql-community
@@ -9,6 +16,16 @@
     # The distribution's module of the same name would hide these packages.
     module_hotfixes: true
   when: server_install_from == 'mysql_repository'
+
+- name: Install | Add the MySQL tools repository, which has Router
+  ansible.builtin.yum_repository:
+    name: mysql-tools-community
+    description: MySQL Tools {{ __server_series }} Community
+    baseurl: "{{ server_mysql_tools_yum_baseurl }}"
+    gpgkey: "{{ server_mysql_key }}"
+    gpgcheck: true
+    module_hotfixes: true
+  when: server_install_from == 'mysql_repository' and 'mysql-router-community' in server_packages
 
 - name: Install | Add the Percona repository
   ansible.builtin.yum_repository:

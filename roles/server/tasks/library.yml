@@ -1,5 +1,11 @@
 ---
 # Entry point: installs the collection's module_utils where the services import them.
+- name: Library | Install tar, which minimal installations of the RHEL family lack
+  ansible.builtin.include_tasks: packages.yml
+  vars:
+    server_install: [gzip, tar]
+  when: ansible_facts.os_family | default('') == 'RedHat'
+
 - name: Library | Create the directory
   ansible.builtin.file:
     path: /usr/lib/lossless-mysql-ha

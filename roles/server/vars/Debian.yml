@@ -1,7 +1,6 @@
 ---
 # Debian and Ubuntu. Package names and paths: the packages of Debian sid, Ubuntu, repo.mysql.com and Percona.
 __server_unit: mysql
-__server_unit_initializes: false
 __server_socket: /run/mysqld/mysqld.sock
 __server_first_config: /etc/mysql/my.cnf
 __server_config: /etc/mysql/mysql.conf.d/zz-lossless.cnf

@@ -1,9 +1,6 @@
 ---
 # The RHEL family, 8 to 10. Package names and paths: AppStream, repo.mysql.com and Percona.
 __server_unit: mysqld
-# Before each start, mysqld_pre_systemd (MySQL, Percona) or mysql-prepare-db-dir (AppStream) initializes a missing data
-# directory.
-__server_unit_initializes: true
 __server_socket: /var/lib/mysql/mysql.sock
 __server_first_config: /etc/my.cnf
 __server_config: /etc/my.cnf.d/zz-lossless.cnf

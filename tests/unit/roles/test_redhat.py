@@ -100,8 +100,36 @@ def test_unmounted_data_directory_is_not_initialized() -> None:
     (unit,) = (sink for sink in sinks("server") if sink.where == "lossless.conf.j2")
     there = render_sink("server", unit, given(server_datadir="/srv/mysql/"))
     assert "\nAssertPathExists=/srv/mysql/mysql\n" in there[: there.index("[Service]")]
-    # Debian's unit refuses such a start by itself.
-    assert "AssertPathExists" not in render_sink("server", unit, {})
+    # Oracle's and Percona's units for Debian initialize it too.
+    assert "\nAssertPathExists=/var/lib/mysql/mysql\n" in render_sink("server", unit, {})
+
+
+def test_tar_is_installed_before_the_library_is_unpacked() -> None:
+    install, *_later = tasks("server", "library").values()
+    assert "tar" in install["vars"]["server_install"]
+    assert applies(install, **given()) and not applies(install)
+
+
+@pytest.mark.parametrize(
+    ("series", "repository"),
+    [
+        ("8.0", "mysql-tools-community"),
+        ("8.4", "mysql-tools-8.4-community"),
+        ("9.7", "mysql-tools-9.7-community"),
+        ("9.4", "mysql-tools-innovation-community"),
+    ],
+)
+def test_router_comes_from_the_tools_repository(series: str, repository: str) -> None:
+    known = given(server_mysql_series=series, server_install_from="mysql_repository")
+    url = variable("server", "server_mysql_tools_yum_baseurl", **known)
+    assert url == f"https://repo.mysql.com/yum/{repository}/el/9/$basearch/"
+    add = tasks("server", "install_redhat")["Install | Add the MySQL tools repository, which has Router"]
+    assert applies(add, **known, server_packages=["mysql-router-community"]) and not applies(add, **known)
+
+
+def test_router_from_the_distribution_is_refused() -> None:
+    refusal, *_later = tasks("server", "install_redhat").values()
+    assert applies(refusal, **given(server_packages=["mysql-router"])) and not applies(refusal, **given())
 
 
 def test_crash_recovery_has_no_start_timeout() -> None:

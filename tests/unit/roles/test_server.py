@@ -26,7 +26,6 @@ VALUES: dict[str, Any] = {
     "server_bind_address": "*",
     "server_datadir": "/var/lib/mysql",
     "__server_datadir": "/var/lib/mysql",
-    "__server_unit_initializes": False,
     "server_socket": "/run/mysqld/mysqld.sock",
     "server_admin_address": "10.213.0.11",
     "server_admin_port": 33062,
