@@ -14,7 +14,7 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, file_codec, manifest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, file_codec, manifest, programs
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.definitions import Definition
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import (
     dump_definitions,
@@ -281,6 +281,11 @@ def test_operator_client_settings_are_not_inherited(monkeypatch: pytest.MonkeyPa
     assert [name for name, value in environment().items() if value == "of a person"] == ["SSL_CERT_FILE"]
 
 
+@pytest.mark.parametrize(("limit", "options"), [(0, []), (3, ["--throttle=1"]), (59, ["--throttle=5"])])
+def test_xtrabackup_is_throttled_in_chunks_of_ten_megabytes(limit: int, options: list[str]) -> None:
+    assert physical.xtrabackup_throttle(limit) == options
+
+
 def test_xtrabackup_gtid_set_may_span_lines() -> None:
     one, other = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", "4e11fa47-71ca-11e1-9e33-c80aa9429562:1-9"
     assert str(parse_binlog_info(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
@@ -393,3 +398,14 @@ def test_background_error_and_kill_are_reported(tmp_path: Path) -> None:
             followed(tmp_path, dies)
         assert caught.value.code == "backup_interrupted"
     assert "ZeroDivisionError" in (tmp_path / "at_work.log").read_text()
+
+
+@pytest.mark.parametrize(
+    ("content", "error"),
+    [("not a program", "Exec format error"), ("#!/bin/sh\necho no libaio >&2; exit 127", "no libaio")],
+)
+def test_program_that_cannot_be_run_reports_why(tmp_path: Path, content: str, error: str) -> None:
+    program = tmp_path / "mysqld"
+    program.write_text(content)
+    program.chmod(0o755)
+    assert programs.program_of("mysqld", str(program)) == (str(program), "", error)

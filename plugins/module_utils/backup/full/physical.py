@@ -119,6 +119,11 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         )
 
 
+def xtrabackup_throttle(mib_per_second: int) -> list[str]:
+    """Return the option for a bandwidth limit. It counts chunks of 10 MiB per second, so that is the lowest limit."""
+    return [f"--throttle={max(mib_per_second // 10, 1)}"] if mib_per_second else []
+
+
 def xtrabackup(job: BackupJob) -> BackupResult:
     """Take a backup with Percona XtraBackup on the source's host: copy, prepare, and start it once like a clone.
 
@@ -140,7 +145,7 @@ def xtrabackup(job: BackupJob) -> BackupResult:
             "cannot check the copy: mysqld is not installed on this host",
             next_step="Run this on the source's host.",
         )
-    limits = [f"--throttle={job.throttle.data}"] if job.throttle.data else []
+    limits = xtrabackup_throttle(job.throttle.data)
     for what, arguments in (
         ("copying", ["--backup", f"--datadir={variables['datadir']}", f"--parallel={job.readers}", *limits]),
         ("preparing the copy", ["--prepare"]),
