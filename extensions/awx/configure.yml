@@ -51,6 +51,8 @@
         organization: "{{ awx_organization }}"
         scm_type: git
         scm_url: "{{ awx_project_url }}"
+        # An inventory update uses the revision of the project's last update.
+        scm_update_on_launch: true
         credential: "{{ awx_project_credential | default(omit) }}"
 
     - name: Create the inventory

@@ -111,3 +111,9 @@ def test_community_mysql_option_gets_a_hint(module, message):
         f"Option login_host is not supported: .*{message}.* Option check_hostname is not supported",
         json.loads(done.stdout)["msg"],
     )
+
+
+def test_jobs_use_the_newest_revision_of_the_inventory():
+    (play,) = yaml.safe_load((AWX / "configure.yml").read_text())
+    (project,) = (task["awx.awx.project"] for task in play["tasks"] if "awx.awx.project" in task)
+    assert project["scm_update_on_launch"] is True
