@@ -159,6 +159,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(56197, id="a catch-up is undone after an interrupted promotion"),
         pytest.param(11898, id="the membership record changes while a switchover waits for the lock"),
         pytest.param(12584, id="one run of site replaces the only semi-sync replica"),
+        pytest.param(58207, id="an earlier refusal is still shown while the primary is read-only"),
     ],
 )
 def test_rare_history(seed: int) -> None:

@@ -164,7 +164,7 @@ def assess(name: str, cluster: Fields, now: float) -> Assessment:
         _state(cluster),
         _action_text(cluster, level, backup_problem),
         tuple(_why(cluster, open_recovery, level, backup_problem, now)),
-        str(open_recovery.get("next_step") or _next_step(cluster, backup_problem)),
+        _advice(cluster, open_recovery, backup_problem),
         _commands(name, cluster, open_recovery),
         _IMPACT.get(writes(cluster), ""),
     )
@@ -335,8 +335,16 @@ def _write_reasons(cluster: Fields, level: str, now: float) -> Iterator[str]:
         yield f"Since {utc(found.get('since'))}. It has not recovered automatically."
 
 
+def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
+    """Return the next step. That of an earlier refusal must not hide how to end a write outage."""
+    current, earlier = _next_step(cluster, backup_problem), str(open_recovery.get("next_step") or "")
+    if not current or not earlier or not _IMPACT.get(writes(cluster)):
+        return earlier or current
+    return f"{current} For the last failover: {earlier}"
+
+
 def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
-    """Return the operator's next step when no refusal gives one. The manager itself handles a dead primary."""
+    """Return the operator's next step for the cluster's current state. The manager itself handles a dead primary."""
     if cluster.get("verdict") in _LOST or is_acting(cluster):
         return ""
     found = mapping(cluster.get("writes"))
