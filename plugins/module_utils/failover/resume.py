@@ -14,6 +14,7 @@ from ..journal import TESTIMONY, InterruptedRun
 from ..refusal import Reason, Refusal
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
+from ..topology import durability
 from ..topology import proof as proofs
 from ..topology.diagnose import Diagnosis
 from ..topology.lineage import first_term_of_timeline
@@ -255,12 +256,36 @@ def _start_over(run: Run, promotion: _InterruptedPromotion, observation: Observa
         },
     )
     old = observation.states.get(start.old_primary)
-    if start.mode == PLANNED and old is not None:
+    if start.mode == PLANNED and old is not None and _target_committed_nothing(run, promotion, observation):
         ahead = [s for n, s in observation.states.items() if n in start.acknowledgers]
         switchover.undo_interrupted(run, start, old, ahead)
     run.frozen = [n for n in start.acknowledgers if n in observation.states and start.mode == EMERGENCY]
     run.journal.close_other(promotion.run, f"{name} had not begun to serve")
     run.report.notes.append(f"run {promotion.run.run_id} had begun to promote {name}; starting over")
+
+
+def _target_committed_nothing(run: Run, promotion: _InterruptedPromotion, observation: Observation) -> bool:
+    """Return whether a switchover can still be undone. If so, the receivers of its target's replicas are left stopped.
+
+    The target may have been writable, and be so still. If it is unreachable, only its replicas show what it committed.
+    """
+    start, target = promotion.start, promotion.elected
+    replicas = [name for name in (*start.acknowledgers, start.old_primary) if name != target.name]
+    moved = [
+        s.name
+        for s in observation.states.values()
+        if s.name in replicas and s.receiver and not s.follows(start.old_primary_uuid)
+    ]
+    failed = [name for name, error in run.effects.stop_receivers(moved).items() if error]
+    after = run.effects.observe([name for name in (*replicas, target.name) if name in observation.states]).states
+    unknown = [name for name in replicas if name not in after or name in failed]
+    closed = target.name in after and not after[target.name].writable
+    committed = any((s.received - target.received).of([target.server_uuid]) for s in after.values())
+    if not committed and (closed or len(unknown) < durability.guaranteed_copies(start.term.k)):
+        return True
+    run.effects.start_receivers(moved)
+    run.report.notes.append(f"the switchover is not undone: {target.name} may have committed transactions")
+    return False
 
 
 def _continue_promotion(

@@ -121,7 +121,7 @@ def evaluate_primary(term: TermRow, elected: ServerState, primary: ServerState) 
     """Evaluate the state of a reachable primary, which must have been read after the receivers were stopped.
 
     A client gets OK only after the storage engine has committed. So nothing is lost if the elected server has the
-    primary's ``gtid_executed``, and the primary commits nothing more without k acknowledgements.
+    primary's ``gtid_executed``, and the primary is read-only or commits nothing more without k acknowledgements.
     """
     state = primary.semi_sync
     beat = Heartbeat(
@@ -137,9 +137,11 @@ def evaluate_primary(term: TermRow, elected: ServerState, primary: ServerState) 
         clients=state.clients,
         wait_no_replica=state.wait_no_replica,
     )
-    reasons = list(degraded(term, beat))
-    if has_binlog_number_bug(primary.version) and log_number(primary.binary_log) > MAX_BINLOG_NUMBER:
-        reasons.append("semi_sync_lost_count")
+    reasons: list[str] = []
+    if not primary.super_read_only:
+        reasons += degraded(term, beat)
+        if has_binlog_number_bug(primary.version) and log_number(primary.binary_log) > MAX_BINLOG_NUMBER:
+            reasons.append("semi_sync_lost_count")
     if not primary.executed <= elected.executed:
         reasons.append("semi_sync_unobserved")
     return SemiSyncReport(not reasons, tuple(reasons), beat, way=QUERY)

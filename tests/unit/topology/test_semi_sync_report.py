@@ -9,7 +9,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OutOfBandHeartbeat, ServerState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
+    OutOfBandHeartbeat,
+    SemiSync,
+    ServerState,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import proof, semi_sync_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sync_report import (
     FRESH_WITHIN,
@@ -302,3 +306,9 @@ def test_reachable_primary_reports_its_own_state(executed, semi_sync, reasons) -
     state = dataclasses.replace(state, semi_sync=dataclasses.replace(state.semi_sync, **semi_sync))
     judged = evaluate_primary(TERM, witness(), state)
     assert (judged.holds, judged.reasons, judged.way) == (not reasons, reasons, "query")
+
+
+@pytest.mark.parametrize(("executed", "holds"), [("1:1-100", True), ("1:1-101", False)])
+def test_read_only_primary_needs_no_semi_sync(executed, holds) -> None:
+    state = primary(TERM, executed=gtids(executed), read_only=True, super_read_only=True, semi_sync=SemiSync())
+    assert evaluate_primary(TERM, witness(), state).holds is holds
