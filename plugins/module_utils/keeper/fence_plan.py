@@ -19,8 +19,9 @@ irreversible one needs proof. In order:
 ``decide`` guarantees the following for any input (``tests/unit/keeper`` checks this, also against mutated copies):
 
 1. with a valid lease nothing is done, whatever a peer reports;
-2. nothing is done to a server that is unreachable, is read-only and not offline, or is not named as primary by its own
-latest membership record. That covers replicas and the server being promoted;
+2. nothing is done to a server that is unreachable, or is read-only and not offline. One that its own latest membership
+   record does not name as primary is only ever fenced, and only if it is a semi-sync replica without super_read_only:
+   its promotion was interrupted;
 3. ``FENCE`` only if the latest record on any peer is newer than the local one and names another server;
 4. ``END_SESSIONS`` only after the server has been primary for a whole lease, so that a heartbeat had time to commit;
 5. no action makes a server writable or brings it online.
@@ -46,7 +47,7 @@ PEER_REPORT_MAX_AGE = 3.0
 FROZEN_AFTER = 1.0
 """Seconds for which a receiver must be seen stopped. A shorter stop is a restart of the receiver."""
 
-_NOTHING_TO_FENCE = frozenset({"stopping", "server_gone", "starting", "no_term", "not_primary"})
+_NOTHING_TO_FENCE = frozenset({"stopping", "server_gone", "starting", "no_term"})
 """Codes of ``lease.claim`` for which there is nothing to fence."""
 
 
@@ -128,6 +129,8 @@ def decide(facts: Facts, timing: lease.Timing) -> Decision:
     if seen is None or claim.code in _NOTHING_TO_FENCE:
         return Decision(NOTHING, claim.code, claim.text)
     newer = _demoted_by(facts, seen)
+    if claim.code == "not_primary":
+        return _decide_for_replica(facts, claim, seen, newer)
     if claim.standing == lease.ENTITLED:
         # A newer record that was read after the lease evidence is no contradiction: the lease just has to expire.
         at = lease.evidence(local, timing)
@@ -155,6 +158,21 @@ def decide(facts: Facts, timing: lease.Timing) -> Decision:
     if facts.tenure is None or local.now - facts.tenure.since < timing.lease:
         return _decision(seen, ASK_PEERS, claim.code, f"{claim.text}; still waiting for a heartbeat")
     return _end_sessions(facts, claim, seen)
+
+
+def _decide_for_replica(
+    facts: Facts, claim: lease.Claim, seen: lease.LocalStatus, newer: Optional[PeerReport]
+) -> Decision:
+    """Fence a semi-sync replica that a failover has made writable, if another server was promoted instead."""
+    if not _was_opened(seen):
+        return Decision(NOTHING, claim.code, claim.text)
+    if newer is not None and seen.server_uuid in facts.acknowledgers:
+        return _decision(seen, FENCE, "deposed", f"not promoted: {_describe_record(newer)}", newer)
+    return _decision(seen, ASK_PEERS, claim.code, claim.text)
+
+
+def _was_opened(seen: lease.LocalStatus) -> bool:
+    return seen.writable or (seen.offline and not seen.super_read_only)
 
 
 def _end_sessions(facts: Facts, claim: lease.Claim, seen: lease.LocalStatus) -> Decision:
@@ -203,7 +221,8 @@ def _describe_record(reported: PeerReport) -> str:
 
 def still_holds(decision: Decision, seen: lease.LocalStatus) -> bool:
     """Return whether the decision still applies to the local server, as re-read on the connection that acts."""
-    same_row = (seen.term, seen.revision) == (decision.term, decision.revision)
-    if not same_row or seen.primary_uuid != seen.server_uuid:
+    if (seen.term, seen.revision) != (decision.term, decision.revision):
         return False
+    if seen.primary_uuid != seen.server_uuid:
+        return decision.action == FENCE and _was_opened(seen)
     return seen.writable or (decision.action == FENCE and seen.offline)

@@ -51,6 +51,11 @@ def reported(*answers: PeerReport, facts: Facts = BASE) -> Facts:
     return dataclasses.replace(facts, reported=answers)
 
 
+def opened(**changes: object) -> Facts:
+    """Return a semi-sync replica that a failover has made writable."""
+    return dataclasses.replace(seen(primary_uuid=THIRD, **changes), acknowledgers=frozenset({ME, NEW}))
+
+
 OFFLINE = {"writable": False, "offline": True}
 TABLE = [
     ("a valid lease", local(beat=YOUNG), NOTHING, "lease_young"),
@@ -69,9 +74,13 @@ TABLE = [
     (
         "it is being promoted: writable before its record",
         reported(NEWER, facts=seen(primary_uuid=NEW)),
-        NOTHING,
+        ASK_PEERS,
         "not_primary",
     ),
+    ("being promoted", reported(dataclasses.replace(NEWER, primary_uuid=ME), facts=opened()), ASK_PEERS, "not_primary"),
+    ("another was promoted instead", reported(NEWER, facts=opened()), FENCE, "deposed"),
+    ("the same, with waiting commits", reported(NEWER, facts=opened(**OFFLINE)), FENCE, "deposed"),
+    ("an offline replica", reported(NEWER, facts=opened(**OFFLINE, super_read_only=True)), NOTHING, "not_primary"),
     ("read-only", seen(writable=False), NOTHING, "read_only"),
     ("read-only, and demoted", reported(NEWER, facts=seen(writable=False)), NOTHING, "read_only"),
     ("it hangs", seen(asked_at=NOW - 9.0), ASK_PEERS, "server_silent"),
@@ -256,7 +265,7 @@ cases = st.builds(
         stopping=st.sampled_from([False, False, False, True]),
     ),
     tenure=st.one_of(st.none(), st.builds(Tenure, times, st.just(ME), st.just(7))),
-    acknowledgers=st.sampled_from([frozenset(), frozenset({NEW}), frozenset({NEW, THIRD})]),
+    acknowledgers=st.sampled_from([frozenset(), frozenset({NEW}), frozenset({NEW, THIRD}), frozenset({ME, THIRD})]),
     reported=all_heard,
 )
 
@@ -272,8 +281,13 @@ def violated(facts: Facts, decision: Decision) -> str:
         return ""
     if facts.local.stopping or facts.local.gone or s is None:
         return "acted on a server that is down"
-    if s.term is None or s.primary_uuid != s.server_uuid:
-        return "acted on a server that its own record does not name"
+    if s.term is None:
+        return "acted on a server without a record"
+    if s.primary_uuid != s.server_uuid:
+        opened = s.writable or not s.super_read_only
+        half_promoted = decision.action == FENCE and s.server_uuid in facts.acknowledgers
+        if not opened or not (half_promoted or decision.action == ASK_PEERS):
+            return "acted on a server that its own record does not name"
     if not s.writable and not s.offline:
         return "acted on a server that is read-only"
     leased = (
