@@ -227,7 +227,7 @@ class Rejoin:
         new_primary = peers.successor(self._peers, found, own, within=STATEMENT_WITHIN)
         extra = errant.find(state, new_primary).gtids
         if not extra:
-            return self._register_again(own, new_primary)
+            return self._rejoin_without_errant(state, found, new_primary)
         if self._request.way == REWIND:
             raise HaError(
                 "already_started",
@@ -238,6 +238,13 @@ class Rejoin:
         if state.receiver is not None and not errant.is_registered(state, found) and not self._check_only:
             state = self._stop_replication(state)
         return self._handle_errant(state, found, new_primary)
+
+    def _rejoin_without_errant(self, state: ServerState, found: Replica, new_primary: NewPrimary) -> Result:
+        """Register the server again. If it needs purged binlogs, clone it: the primary has all its transactions."""
+        if state.executed and found.primary.purged - state.received and self._request.way != REWIND:
+            report = self._converge(new_primary, None, frozenset({state.name}))
+            return self._result(report, CLONE, new_primary, EMPTY, "", ())
+        return self._register_again(state.server_uuid, new_primary)
 
     def _stop_replication(self, state: ServerState) -> ServerState:
         """Stop replication, so that no transactions arrive or move between the logs during archiving."""

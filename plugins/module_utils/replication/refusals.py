@@ -502,7 +502,8 @@ def check_replica(
         yield _reason(
             "purged_transactions_needed",
             f"{state.name} lacks {gap}, which {primary.name} has purged from its binlogs",
-            f"List {state.name} in expendable (mysql_ha_expendable) to replace its data with a clone.",
+            f"List {state.name} in expendable (mysql_ha_expendable) to replace its data with a clone, or run:"
+            f" {lineage.rejoin_command(state.name)}",
             member=state.name,
             gtids=str(gap),
         )

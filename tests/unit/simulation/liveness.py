@@ -194,7 +194,7 @@ class Liveness:
                 functools.partial(operator.stop_replica, self._world.safety.primary.name),
             )
         elif code == "purged_transactions_needed":
-            yield f"clone {name}", functools.partial(operator.site, frozenset({name}))
+            yield f"rejoin {name}", functools.partial(operator.rejoin, name)
         elif code in ("primary_not_a_member", "nothing_promotable", "acknowledgements_impossible"):
             term = self._world.safety.primary.data.term
             for member in term.members:

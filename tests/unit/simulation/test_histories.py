@@ -160,6 +160,10 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(11898, id="the membership record changes while a switchover waits for the lock"),
         pytest.param(12584, id="one run of site replaces the only semi-sync replica"),
         pytest.param(58207, id="an earlier refusal is still shown while the primary is read-only"),
+        pytest.param(13830, id="the target of a switchover commits and crashes before its record is acknowledged"),
+        pytest.param(13327, id="both the old primary and the target of a switchover restart"),
+        pytest.param(13475, id="the target of a switchover is writable, but another server is promoted"),
+        pytest.param(13334, id="one replica needs a clone while two others have errant transactions"),
     ],
 )
 def test_rare_history(seed: int) -> None:
