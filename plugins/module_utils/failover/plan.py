@@ -510,7 +510,8 @@ def check_primary_down(start: Start, before: Observation, after: Observation) ->
     """
     still_receiving = verdicts.progressed(before, after, start.old_primary_uuid)
     if start.cut:
-        return _not_partitioned(start, still_receiving) if len(still_receiving) >= start.term.k else None
+        acknowledging = [name for name in still_receiving if name in start.acknowledgers]
+        return _not_partitioned(start, acknowledging) if len(acknowledging) >= start.term.k else None
     primary_state = after.by_uuid(start.old_primary_uuid)
     if not still_receiving and primary_state is None:
         return None
