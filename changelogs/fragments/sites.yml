@@ -19,3 +19,12 @@ bugfixes:
     A semi-sync replica that was unreachable during a failover went on replicating from the old primary. The manager now
     re-points and registers it. If it has applied unacknowledged transactions, its host archives them and clones it;
     ``server_automatic_clone: false`` leaves that to the playbook ``rejoin``.
+  - >-
+    If the target of a switchover crashed just after becoming writable, the next run reopened the old primary. That lost
+    what clients had committed on the target's own address, bypassing the VIP and the write port.
+  - A switchover that waited for the cluster lock used an outdated membership record.
+  - A failover leaves out one errant or diverged replica if the others suffice, and queries a reachable old primary if no heartbeat is fresh.
+  - The keeper fences a server whose interrupted promotion was overtaken by another.
+  - A membership record that only crash recovery committed no longer makes its server look like the primary.
+  - The playbook ``rejoin`` clones a replica that needs purged binlogs, and one run of ``site`` can replace the only semi-sync replica.
+  - The manager no longer warns of a changed ``server_uuid`` once that server is registered.

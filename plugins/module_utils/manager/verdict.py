@@ -25,9 +25,9 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from typing import Any, Iterator, Mapping, Optional, Union
+from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
-from ..server.state import CONNECTING, ON, REFUSED, TermRow
+from ..server.state import CONNECTING, ON, REFUSED, TermRow, never_acknowledged
 from ..topology.durability import freeze_required
 from .sample import PollFailure, Sample
 
@@ -209,11 +209,7 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
     late = tick.late or tick.asked_at < watched.asked_at
     began = tick.ended_at if late else None
     marks = {name: _update_member(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
-    term = watched.term
-    for mark in marks.values():
-        sample = mark.answer
-        if isinstance(sample, Sample) and sample.term is not None and _newer(sample.term, term):
-            term = sample.term
+    term = _newest_record(watched.term, [m.answer for m in marks.values() if isinstance(m.answer, Sample)])
     changed = term is not None and (watched.term is None or term.primary_uuid != watched.term.primary_uuid)
     result = dataclasses.replace(
         watched,
@@ -233,6 +229,15 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
         )
         result = dataclasses.replace(result, attached=attached)
     return result
+
+
+def _newest_record(known: Optional[TermRow], samples: Sequence[Sample]) -> Optional[TermRow]:
+    """Return the newest membership record seen so far, unless it was never acknowledged."""
+    term = None if known is None or never_acknowledged(known, samples) else known
+    for sample in samples:
+        if sample.term is not None and _newer(sample.term, term) and not never_acknowledged(sample.term, samples):
+            term = sample.term
+    return term
 
 
 def _newer(row: TermRow, than: Optional[TermRow]) -> bool:

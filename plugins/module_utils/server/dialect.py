@@ -56,6 +56,14 @@ def receiver_gives_up(version: str, retry_count: int) -> bool:
     return retry_count < RETRY_FOREVER
 
 
+MAX_COPIES = 2
+"""The most replicas that MySQL guarantees to have a commit, however many it waits for.
+
+The source keeps the last k - 1 acknowledgements. When another arrives, it should release the commits up to the smallest
+of the k, but takes any that is smaller than the new one (``AckContainer::minAck``; mysql/mysql-server pull request
+509). Only those two replicas are then certain to have them.
+"""
+
 MAX_BINLOG_NUMBER = 999_999
 """The highest binlog number with six digits."""
 

@@ -8,10 +8,10 @@ by the clock that the field names. Durations are seconds unless the name ends in
 from __future__ import annotations
 
 import dataclasses
-from typing import Mapping, Optional, Union
+from typing import Collection, Mapping, Optional, Protocol, Union
 
 from ..gtid import EMPTY, GtidSet
-from .dialect import RETRY_FOREVER
+from .dialect import MAX_COPIES, RETRY_FOREVER
 
 ON = "ON"
 CONNECTING = "CONNECTING"
@@ -285,6 +285,11 @@ class ServerState:
         """Return the non-default channels. The collection does not read what they receive or acknowledge."""
         return tuple(name for name in self.channels if name)
 
+    @property
+    def source_uuid(self) -> str:
+        """Return the last source that the receiver was connected to; empty if there is none."""
+        return self.receiver.source_uuid if self.receiver else ""
+
     def follows(self, server_uuid: str) -> bool:
         """Return whether the receiver is connected, or connecting, to the given source."""
         return bool(self.receiver and self.receiver.state != OFF and self.receiver.source_uuid == server_uuid)
@@ -380,6 +385,44 @@ class Observation:
 
     @property
     def term(self) -> Optional[TermRow]:
-        """Return the newest membership record on any reachable server."""
-        rows = [s.term for s in self.states.values() if s.term]
-        return max(rows, key=lambda row: (row.term, row.revision), default=None)
+        """Return the newest membership record on any reachable server, unless it was never acknowledged."""
+        servers = self.states.values()
+        rows = sorted((s.term for s in servers if s.term), key=lambda row: (row.term, row.revision), reverse=True)
+        return next((row for row in rows if not never_acknowledged(row, servers)), None)
+
+
+class RecordHolder(Protocol):
+    """What ``never_acknowledged`` needs to know about a server."""
+
+    @property
+    def server_uuid(self) -> str: ...
+    @property
+    def writable(self) -> bool: ...
+    @property
+    def source_uuid(self) -> str: ...
+    @property
+    def term(self) -> Optional[TermRow]: ...
+
+
+def never_acknowledged(row: TermRow, servers: Collection[RecordHolder]) -> bool:
+    """Return whether this record of a promotion exists only because its server's crash recovery committed it.
+
+    Then only that server has it, and is read-only. And so many of the record's semi-sync replicas are with another
+    primary that fewer than k can ever have acknowledged it. With the record in their relay logs, they would have been
+    refused there for errant transactions.
+    """
+    key = (row.term, row.revision, row.primary_uuid)
+    registered, elsewhere, found = {m.server_uuid for m in row.acknowledgers}, set(), False
+    for server in servers:
+        own = server.term
+        if own is None:
+            continue
+        if (own.term, own.revision, own.primary_uuid) == key:
+            if server.server_uuid != row.primary_uuid or server.writable:
+                return False
+            found = True
+        elif own.primary_uuid != row.primary_uuid and server.server_uuid in registered:
+            with_its_primary = server.server_uuid if server.writable else server.source_uuid
+            if with_its_primary == own.primary_uuid:
+                elsewhere.add(server.server_uuid)
+    return found and bool(elsewhere) and row.n - len(elsewhere) < min(row.k, MAX_COPIES)

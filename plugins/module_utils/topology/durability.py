@@ -25,17 +25,10 @@ from __future__ import annotations
 import dataclasses
 from typing import Iterable, Iterator
 
+from ..server.dialect import MAX_COPIES
 from ..server.state import Member, TermRow
 
 LEVELS = ("host", "zone", "city")
-
-MAX_COPIES = 2
-"""The most replicas that MySQL guarantees to have a commit, however many it waits for.
-
-The source keeps the last k - 1 acknowledgements. When another arrives, it should release the commits up to the smallest
-of the k, but takes any that is smaller than the new one (``AckContainer::minAck``; mysql/mysql-server pull request
-509). Only those two replicas are then certain to have them.
-"""
 
 MAX_GROUP_SIZE = 9
 """The most members that Group Replication allows."""

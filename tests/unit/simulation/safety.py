@@ -41,8 +41,18 @@ class Safety:
     def primary(self) -> Server:
         """Return the server that the newest committed membership record names."""
         rows = [server.data.term for server in self._servers.values() if server.data.term]
-        newest = max(rows, key=lambda row: (row.term, row.revision))
+        rows.sort(key=lambda row: (row.term, row.revision), reverse=True)
+        newest = next(row for row in rows if not self._is_void(row))
         return next(server for server in self._servers.values() if server.uuid == newest.primary_uuid)
+
+    def _is_void(self, row: TermRow) -> bool:
+        """Return whether only crash recovery committed this record, and another server returns OK instead."""
+        owner = next(server for server in self._servers.values() if server.uuid == row.primary_uuid)
+        if owner.serves or not self.ledger or self.ledger[-1].origin == owner.uuid:
+            return False
+        others = (server for server in self._servers.values() if server is not owner)
+        received = any(each.term is row for server in others for each in reversed(server.transactions))
+        return not received and self.ledger[-1] not in owner.data.log
 
     def acknowledge(self, server: Server, transaction: Transaction) -> None:
         """Guarantees 1 and 2: a server that returns OK has everything for which any server returned OK before."""
@@ -101,6 +111,7 @@ class Safety:
         for member in own.members if own else ():
             peer = self._servers[member.name]
             newer = peer.data.term and peer.data.term.term > own.term and peer.data.term.primary_uuid != server.uuid
-            if newer and peer.status == RUNNING and self._network.reaches(server.name, peer.name):
+            visible = newer and peer.status == RUNNING and self._network.reaches(server.name, peer.name)
+            if visible and not self._is_void(peer.data.term):
                 return True
         return False

@@ -502,7 +502,7 @@ def recovery_line(recovery: Fields) -> str:
         "refused": f"the {operation} from {old} was refused",
         "would_act": f"dry run: would have replaced {old}",
         "yielded": f"the failover from {old} was left to another run, which holds the lock",
-        "superseded": f"another manager had already replaced {old} with {new}",
+        "superseded": f"the failover from {old} was obsolete: another run had made {new} the primary",
     }.get(str(recovery.get("outcome")), f"{old} was not replaced: {outcome_text(recovery.get('outcome'))}")
     parts = [f"{utc(recovery.get('at'))}: {what}"]
     if recovery.get("outcome") == "promoted":
