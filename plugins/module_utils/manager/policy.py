@@ -236,7 +236,11 @@ def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: flo
         found.append(f"{verdict.verdict} only raises an alert for this cluster (replication_cut.act is false)")
     cooling = cooldown(rules, situation.attempts)
     # An intermittent partition would move the primary back and forth; a dead primary or a full disk would not.
-    if cooling is not None and now < cooling and verdict.verdict not in (*_DEATHS, verdicts.DISK_FULL):
+    # Nor would a failover that has already begun.
+    begun = verdict.turned or any(
+        a.outcome == FAILED and _same_incident(a, verdict, situation) for a in situation.attempts
+    )
+    if cooling is not None and now < cooling and verdict.verdict not in (*_DEATHS, verdicts.DISK_FULL) and not begun:
         found.append("cooldown: the last failover was recent, and this primary is alive")
     last = _last_automatic(situation.attempts)
     if last is not None and not last.acknowledged and not _same_incident(last, verdict, situation):

@@ -166,6 +166,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(13334, id="one replica needs a clone while two others have errant transactions"),
         pytest.param(14563, id="only a replica that does not acknowledge still receives from the primary"),
         pytest.param(60290, id="crash recovery commits a membership record that no replica has received"),
+        pytest.param(15569, id="a failover is interrupted during the cooldown of the previous one"),
     ],
 )
 def test_rare_history(seed: int) -> None:
