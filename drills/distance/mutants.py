@@ -54,8 +54,8 @@ MUTANTS: Mapping[str, Mutant] = {
         "port_closed",
         keeper.UNIT,
         "keeper/lease_quorum.py",
-        "if len(moments) < row.k:",
-        "if not moments:",
+        "if len(moments) < row.k:\n        return None\n    most_recent = sorted(moments, reverse=True)[: row.k]",
+        "if not moments:\n        return None\n    most_recent = [max(moments)]",
     ),
     # The manager lowers k although nobody allowed it.
     "lowers_k_alone": Mutant(
