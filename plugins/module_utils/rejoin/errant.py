@@ -10,13 +10,14 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
+from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Reason
 from ..server.session import Session
 from ..server.state import ServerState, TermRow
 from ..topology.lineage import abandoned
 from ..topology.observe import Members
-from . import peers
+from . import peers, record
 from .plan import NewPrimary, acknowledgement_risks, surplus
 from .rewind import ArchiveSettings, archive_transactions
 from .stopped_server import ServerPaths
@@ -99,9 +100,24 @@ def archive(
     """
     directories = []
     if errant.applied:
-        directories.append(archive_transactions(errant.applied, paths, archive_settings, now=now, apply=apply))
+        directories += _archive_applied(errant.applied, paths, archive_settings, now, apply)
     if errant.unapplied:
         index = session.one("SELECT @@GLOBAL.relay_log_index AS path", within=STATEMENT_WITHIN)["path"]
         relay_logs = ServerPaths(paths.data_directory, str(index))
         directories.append(archive_transactions(errant.unapplied, relay_logs, archive_settings, now=now, apply=apply))
     return ", ".join(directories)
+
+
+def _archive_applied(
+    gtids: GtidSet, paths: ServerPaths, archive_settings: ArchiveSettings, now: float, apply: bool
+) -> list[str]:
+    """Archive from the binlog. What a rewind truncated there, but could not roll back, is in that rewind's archive."""
+    try:
+        return [archive_transactions(gtids, paths, archive_settings, now=now, apply=apply)]
+    except HaError as error:
+        rewound = record.read(archive_settings.records)
+        if error.code != "gtids_not_in_binlog" or rewound is None or not rewound.pending:
+            raise
+    rest = gtids - GtidSet.parse(rewound.gtids)
+    others = [archive_transactions(rest, paths, archive_settings, now=now, apply=apply)] if rest else []
+    return [rewound.archive, *others]

@@ -143,7 +143,9 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
         there = found.primary
         return NewPrimary(there.name, there.server_uuid, found.term, there.executed, before, before and beat(before))
 
-    def archive_transactions(_gtids: Any, place: Any, *_args: Any, **_kwargs: Any) -> str:
+    def archive_transactions(wanted: Any, place: Any, *_args: Any, **_kwargs: Any) -> str:
+        if record.read(scene.records) and gtids("1:101") <= wanted:
+            raise HaError("gtids_not_in_binlog", "the rewind has truncated them")
         if place.index == "/relay.index":
             scene.log.append("archive relay logs")
         return "/archive/made"
@@ -224,6 +226,7 @@ def test_rewound_server_that_committed_errant_gtids_is_not_verified(scene: Any) 
     scene.own = dataclasses.replace(scene.own, executed=gtids("1:1-101"))
     assert scene.service.run() == 0
     assert scene.log == ["lock", ("db2", "to_be_cloned", str(gtids("1:101"))), "release"]
+    assert scene.lines[-1].endswith("archived in /archive")
 
 
 def test_errant_transactions_are_archived_and_block_replication(scene: Any) -> None:
