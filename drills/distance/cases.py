@@ -28,8 +28,9 @@ def primary_site_fails(stage: Stage, *, lost: bool) -> Iterator[Check]:
         return
     _hold(stage)
     primary = stage.primary_among(surviving)
-    yield from _come_back(stage, cut_off, primary, lost=lost)
-    yield _whole(stage, cut_off, lost=lost)
+    yield from (came_back := list(_come_back(stage, cut_off, primary, lost=lost)))
+    if all(found["holds"] for found in came_back if found["name"] == "rejoined"):
+        yield _whole(stage, cut_off, lost=lost)
     reports = [(host, sites.managers[host].report_as_written(entry)) for host, entry in sites.promotions(known)]
     yield from judge.promotion(reports, [site.manager_host for site in surviving], before, stage.record(primary))
     yield from _finish(stage, cut_off, primary, lost=lost)
