@@ -145,16 +145,18 @@ class Stage:
 
     def not_following(self) -> list[str]:
         primary = self.servers.primary()
-        uuid = self._hosts.sql(primary, "SELECT @@server_uuid")
         found = []
         for name in self.servers.names:
             if name == primary:
                 continue
-            if self._hosts.sql(name, _SOURCE) != uuid:
+            if not self._follows(name, primary):
                 found.append(f"{name} does not replicate from {primary}")
             elif errant := self.servers.missing(primary, self.servers.executed(name)):
                 found.append(f"{name} has {errant}, which {primary} lacks")
         return found
+
+    def _follows(self, name: str, primary: str) -> bool:
+        return self._hosts.sql(name, _SOURCE) == self._hosts.sql(primary, "SELECT @@server_uuid")
 
     def not_whole(self) -> list[str]:
         return (
@@ -185,11 +187,13 @@ class Stage:
         for site, observer in self._observers.items():
             observer.stop()
             checks += judge.observed(site.name, self.samples(site), self.fault_at, WAKE_MS if old_primary_ran_on else 0)
+        # The check "rejoined" reports the others, for which the checker would wait in vain.
+        names = [name for name in self.servers.names if name == primary or self._follows(name, primary)]
         for _site, writer in self._writers:
-            checks += judge.rows(writer.program.directory.name, self._checked(writer, primary))
+            checks += judge.rows(writer.program.directory.name, self._checked(writer, primary, names))
         return checks
 
-    def _checked(self, writer: Writer, primary: str) -> dict[str, Any]:
+    def _checked(self, writer: Writer, primary: str, names: list[str]) -> dict[str, Any]:
         reach, output = self._access, writer.program.directory / "checked.json"
         document = {
             "writer_log": str(writer.program.lines_file),
@@ -200,6 +204,7 @@ class Stage:
             "servers": [
                 {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
                 for m in reach.members
+                if m.name in names
             ],
         }
         try:
