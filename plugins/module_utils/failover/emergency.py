@@ -38,7 +38,9 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
     if start.needs_silence:
         with run.phase("silence"):
             _confirm_primary_down(run, start, observation)
-    frozen = _leave_out_diverged(run, start, _stop_receivers(run, start))
+    frozen = _stop_receivers(run, start)
+    partly_promoted = next((s for s in frozen.states.values() if s.writable), None)
+    frozen = _leave_out_diverged(run, start, plan.without_waiting_commits(frozen, partly_promoted))
     elected = _elect_and_apply(run, start, frozen)
     proof, state = _prove(run, start, frozen, elected)
     return _promote(run, start, frozen, elected, proof, state)
@@ -214,7 +216,7 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
             evidence={"gone_by": start.term.revision, "seen": now.term.revision},
             next_step="Run the failover again. The record is applied now and will be used.",
         )
-    held = plan.stopped_replicas(start, again)
+    held = plan.stopped_replicas(start, plan.without_waiting_commits(again, now))
     testimony = _semi_sync_state(run, start, now, held)
     facts = proofs.collect_proof_facts(start.term, now, held, testimony, at=run.effects.wall())
     return proofs.prove(start.term, now, held, testimony, facts), now

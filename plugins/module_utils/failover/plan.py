@@ -557,6 +557,23 @@ def stopped_replicas(start: Start, observation: Observation) -> tuple[ServerStat
     )
 
 
+def without_waiting_commits(observation: Observation, promoted: Optional[ServerState]) -> Observation:
+    """Remove from the replicas' GTID sets what still waits for their acknowledgement on a partly promoted server.
+
+    That server has those transactions in its binlog, but not yet in ``gtid_executed``, so it would seem to lack them.
+    """
+    if promoted is None or not promoted.writable:
+        return observation
+
+    def without(state: ServerState) -> ServerState:
+        waiting = state.received.of([promoted.server_uuid]) - promoted.executed
+        receiver = state.receiver and dataclasses.replace(state.receiver, retrieved=state.receiver.retrieved - waiting)
+        return dataclasses.replace(state, executed=state.executed - waiting, receiver=receiver)
+
+    changed = {name: without(state) for name, state in observation.states.items()}
+    return dataclasses.replace(observation, answers={**observation.answers, **changed})
+
+
 def source_of(replica: ServerState, term: TermRow) -> Member:
     """Return the member that the replica is pointed to: the primary, or the server of an interrupted promotion.
 

@@ -167,6 +167,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(14563, id="only a replica that does not acknowledge still receives from the primary"),
         pytest.param(60290, id="crash recovery commits a membership record that no replica has received"),
         pytest.param(15569, id="a failover is interrupted during the cooldown of the previous one"),
+        pytest.param(62902, id="commits wait on the server of an interrupted promotion"),
     ],
 )
 def test_rare_history(seed: int) -> None:
