@@ -79,7 +79,7 @@ def judge_peers(
         return StillPrimary(None)  # it has no peers
     if term is not None and term.primary_uuid != own_uuid:
         primary = observation.by_uuid(term.primary_uuid)
-        if primary is not None and primary.term == term:
+        if primary is not None and (primary.term == term or _is_committing(primary, term)):
             doubt = _doubt(own_uuid, term, primary, observation)
             if not doubt:
                 return Replica(term, primary)
@@ -122,6 +122,13 @@ def judge_peers(
     if term is not None and waited < timeouts.settle:
         return PollAgain("no other primary yet; a failover may be about to start")
     return StillPrimary(term)
+
+
+def _is_committing(primary: ServerState, record: TermRow) -> bool:
+    """Return whether the primary still waits for acknowledgements of this record, maybe from the rejoining server."""
+    own = primary.term
+    previous = own is not None and (own.term, own.revision + 1) == (record.term, record.revision)
+    return previous and primary.semi_sync.wait_sessions > 0
 
 
 def _doubt(own_uuid: str, term: TermRow, primary: ServerState, observation: Observation) -> str:

@@ -274,6 +274,8 @@ def _primary_quorum(
             required=required,
             silent=evidence,
         )
+    if state.semi_sync.wait_sessions and not state.fenced:
+        return  # an earlier run passed this check and began a commit, which replicas receive before it completes
     ahead: dict[str, str] = {}
     for member in reachable:
         seen = observation.by_uuid(member.server_uuid)

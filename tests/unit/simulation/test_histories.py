@@ -168,6 +168,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(60290, id="crash recovery commits a membership record that no replica has received"),
         pytest.param(15569, id="a failover is interrupted during the cooldown of the previous one"),
         pytest.param(62902, id="commits wait on the server of an interrupted promotion"),
+        pytest.param(18066, id="a replica restarts while a membership record waits for its acknowledgement"),
     ],
 )
 def test_rare_history(seed: int) -> None:
