@@ -131,7 +131,8 @@ class Group:
         self._start(server)
         self._hosts.put(server.name, PLACE, "accounts.sql", accounts(self._access.writer, self._recovery))
         self._shell(
-            server, f"mysql -u root -S {SOCKET} <{PLACE}/accounts.sql; rc=$?; rm {PLACE}/accounts.sql; exit $rc"
+            server,
+            f"mysql --no-defaults -u root -S {SOCKET} <{PLACE}/accounts.sql; rc=$?; rm {PLACE}/accounts.sql; exit $rc",
         )
         self._shell(server, f"systemctl stop {UNIT} && mv {PLACE}/data {PLACE}/empty")
 
@@ -207,7 +208,9 @@ class Group:
         )
 
     def _sql(self, server: Server, statement: str) -> str:
-        return self._hosts.run(server.name, "mysql", "-u", "root", "-S", SOCKET, "-N", "-B", "-e", statement)
+        return self._hosts.run(
+            server.name, "mysql", "--no-defaults", "-u", "root", "-S", SOCKET, "-N", "-B", "-e", statement
+        )
 
     def _shell(self, server: Server, script: str) -> str:
         return self._hosts.run(server.name, "sh", "-c", script)
