@@ -169,6 +169,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(15569, id="a failover is interrupted during the cooldown of the previous one"),
         pytest.param(62902, id="commits wait on the server of an interrupted promotion"),
         pytest.param(18066, id="a replica restarts while a membership record waits for its acknowledgement"),
+        pytest.param(64385, id="a failover is killed during a catch-up, and the donor crashes"),
     ],
 )
 def test_rare_history(seed: int) -> None:

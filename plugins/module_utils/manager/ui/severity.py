@@ -345,8 +345,10 @@ def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[bac
 
 def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
     """Return the operator's next step for the cluster's current state. The manager itself handles a dead primary."""
-    if cluster.get("verdict") in _LOST or is_acting(cluster):
+    if is_acting(cluster):
         return ""
+    if cluster.get("verdict") in _LOST:
+        return _repoint_step(cluster) if cluster.get("verdict") in ALIVE_BUT_BLOCKED else ""
     found = mapping(cluster.get("writes"))
     steps = {
         readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it makes the primary writable after verifying"
@@ -364,6 +366,16 @@ def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupSta
         return ""
     first = steps.get(str(found.get("state"))) or str(mapping(cluster.get("failover")).get("next_step") or "")
     return first or (backup_problem.next_step if backup_problem is not None else "")
+
+
+def _repoint_step(cluster: Fields) -> str:
+    """Return the fix for replicas that an interrupted run has left with another source, so that commits wait."""
+    all_members = mapping(cluster.get("members"))
+    sources = {name: mapping(all_members[name]).get("source") for name in disconnected_members(cluster)}
+    strayed = [name for name, source in sources.items() if source and source != cluster.get("primary")]
+    return (
+        f"Run the playbook lossless.mysql_ha.site to re-point {', '.join(strayed)} to the primary." if strayed else ""
+    )
 
 
 def _failover_reasons(cluster: Fields, any_out_of_service: bool) -> Iterator[str]:
