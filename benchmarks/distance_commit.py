@@ -55,7 +55,7 @@ def _samples(
 ) -> dict[int, list[Sample]]:
     login, network = sites.cluster.access.writer, sites.cluster.hosts.pid(home.application_host)
     with closing(Session.connect("the primary", *endpoint, login, within=5.0)) as session:
-        for statement in (*CREATE, f"DELETE FROM {TABLE}", "COMMIT"):
+        for statement in (*CREATE, f"TRUNCATE TABLE {TABLE}"):
             session.execute(statement, within=30.0)
     found: dict[int, list[Sample]] = {intended: [] for intended in sorted({0, *round_trips})}
     with Clients(*endpoint, login, 1, network) as clients:
