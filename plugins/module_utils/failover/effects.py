@@ -40,6 +40,9 @@ the connection is usually in such an attempt.
 CONNECT_SECONDS = 5.0
 """Time limit for a receiver to connect. The first attempt may fail; the next follows a second later (connect_retry)."""
 
+CLIENTS_SECONDS = 2.0
+"""Time limit for a connected receiver to finish its handshake, which takes several more round trips."""
+
 CONNECT_POLL_EVERY = 0.01
 """Seconds between two checks whether the receivers have connected. Writes are unavailable meanwhile."""
 
@@ -318,6 +321,18 @@ class LiveEffects:
             count = len([error for error in outcome.values() if error is None])
             if count >= (len(names) if enough is None else enough) or deadline.over:
                 return outcome
+            time.sleep(CONNECT_POLL_EVERY)
+
+    def wait_for_clients(self, name: str, k: int) -> None:
+        """Wait briefly until the server counts k semi-sync replicas. A receiver reports its connection sooner.
+
+        MySQL's ACK receiver notices a new replica only when another one acknowledges, or after a second. So a commit
+        would wait for that second if the k-th replica attached after the others had acknowledged it.
+        """
+        session, deadline = self._session(name), Deadline(CLIENTS_SECONDS)
+        while k > 1 and not deadline.over:
+            if int(semi_sync.status(session, "rpl_semi_sync_source_clients", within=self._deadline)) >= k:
+                return
             time.sleep(CONNECT_POLL_EVERY)
 
     # --- promoting ---------------------------------------------------------------------------------------------------

@@ -288,6 +288,7 @@ def finish_promotion(
         row = dataclasses.replace(row, no_tx_base=0 if state.writable else counted)
         # The replicas had time to connect while semi-sync was enabled. The first commit would wait for them anyway.
         require_k_replicas(elected, row, run.effects.connected(repointed, row.k))
+        run.effects.wait_for_clients(elected.name, row.k)
     if start.cut:
         with run.phase("fence"):
             run.effects.keep_locks()

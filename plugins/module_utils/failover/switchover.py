@@ -156,6 +156,7 @@ def _promote(
         _demote(run, to_demote, rest, elected)
         replicas = [n for n in following if n in states]
         require_k_replicas(elected, row, run.effects.connected(replicas, row.k))
+        run.effects.wait_for_clients(elected.name, row.k)
     with run.phase("open"):
         run.effects.keep_locks()
         run.effects.open_writes(elected.name)

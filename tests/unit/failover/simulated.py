@@ -514,6 +514,9 @@ class LiveEffects:
 
         return self._on_each(names, "connected", check_connected)
 
+    def wait_for_clients(self, name: str, k: int) -> None:
+        """Return at once: a simulated receiver has no handshake."""
+
     def leave_source(self, state: ServerState, others: Sequence[Member] = ()) -> None:
         self._boundary(f"leave_source {state.name}")
         server = self._server(state.name)

@@ -221,3 +221,11 @@ def test_transaction_that_just_finished_needs_no_rollback(pool: Pool, monkeypatc
     monkeypatch.setattr(effects_module.repoint, "stop_receiver", once)
     leave(pool, monkeypatch, follower)
     assert not [sql for sql in follower.log if sql.startswith("CHANGE")]
+
+
+@pytest.mark.parametrize(("k", "left"), [(1, ["0", "1", "2", "3"]), (2, ["3"])])
+def test_first_commit_waits_until_k_replicas_are_attached(pool: Pool, monkeypatch, k: int, left: list[str]) -> None:
+    clients = ["0", "1", "2", "3"]
+    monkeypatch.setattr(effects_module.semi_sync, "status", lambda *_what, within: clients.pop(0))
+    effects(pool).wait_for_clients("db1", k)
+    assert clients == left
