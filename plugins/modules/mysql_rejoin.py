@@ -16,7 +16,8 @@ description:
     recovery or still unacknowledged in its binlog. This module finds and archives them, chooses one of the following
     rejoin methods, and reports the reasons.
   - >-
-    No extra transactions: the server replicates from the primary with auto-positioning and is registered again.
+    No extra transactions: the server replicates from the primary with auto-positioning and is registered again. If it
+    needs binlogs that the primary has purged, it is cloned.
   - >-
     Rewind: mysqld has not been started since it crashed, and the extra transactions are still unacknowledged at the end
     of its last binlog file. The file is truncated and crash recovery rolls them back, regardless of the data size. This

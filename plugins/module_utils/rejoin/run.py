@@ -241,7 +241,8 @@ class Rejoin:
 
     def _rejoin_without_errant(self, state: ServerState, found: Replica, new_primary: NewPrimary) -> Result:
         """Register the server again. If it needs purged binlogs, clone it: the primary has all its transactions."""
-        if state.executed and found.primary.purged - state.received and self._request.way != REWIND:
+        in_service = state.server_uuid not in found.term.out_of_service
+        if in_service and state.executed and found.primary.purged - state.received and self._request.way != REWIND:
             report = self._converge(new_primary, None, frozenset({state.name}))
             return self._result(report, CLONE, new_primary, EMPTY, "", ())
         return self._register_again(state.server_uuid, new_primary)
