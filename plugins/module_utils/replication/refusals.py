@@ -12,7 +12,7 @@ from typing import Any, Iterator, Optional, Sequence
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason
 from ..server import settings
-from ..server.dialect import version_tuple
+from ..server.dialect import MAX_COPIES, version_tuple
 from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
 from ..topology import diagnose, durability, lineage
 from .situation import DesiredState, Primary, Situation, account_of
@@ -308,8 +308,8 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
             how = (
                 f"Set acknowledgements (mysql_ha_wait_for_replica_count) to {answer.k_required}"
                 if answer.possible
-                else f"Put at most {durability.MAX_COPIES} servers into one {level}: MySQL guarantees no more copies"
-                if answer.k_required > durability.MAX_COPIES
+                else f"Put at most {MAX_COPIES} servers into one {level}: MySQL guarantees no more copies"
+                if answer.k_required > MAX_COPIES
                 else f"It needs k={answer.k_required} and at least as many semi-sync replicas: add replicas outside it"
             )
             yield _reason(

@@ -11,6 +11,7 @@ import dataclasses
 import itertools
 from typing import Iterator, Optional
 
+from ..server.dialect import MAX_COPIES
 from ..server.state import Member
 from . import durability, places
 from .layout import OTHER_CITY, Layout, Place, loses_all_managers, losses, places_of
@@ -50,7 +51,7 @@ def smallest_change(layout: Layout, level: str) -> Optional[Change]:
     if layout.group:
         trials = [(layout.k, limit) for limit in range(durability.MAX_GROUP_SIZE // 2, 0, -1)]
     else:
-        trials = [(k, durability.guaranteed_copies(k)) for k in (layout.k, durability.MAX_COPIES)]
+        trials = [(k, durability.guaranteed_copies(k)) for k in (layout.k, MAX_COPIES)]
     changes = [_change(dataclasses.replace(unattended, k=k), level, limit) for k, limit in trials]
     fitting = [c for c in changes if not layout.group or len(c.layout.members) <= durability.MAX_GROUP_SIZE]
     best = min(fitting or changes, key=lambda c: (max(len(c.removed), len(c.targets)), len(c.layout.voters)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Any, Iterable, Iterator, Optional, Sequence
 
+from ..server.dialect import MAX_COPIES
 from . import durability, places
 from . import layout as planner
 from .layout import Commit, Layout, Loss
@@ -112,8 +113,8 @@ def _notes(layout: Layout) -> Iterator[str]:
         return
     if layout.managers is None:
         yield "The managers' locations are unknown. The answers assume that one manager survives each loss."
-    if layout.k > durability.MAX_COPIES:
-        yield f"MySQL guarantees only {durability.MAX_COPIES} copies on replicas, although k is {layout.k}."
+    if layout.k > MAX_COPIES:
+        yield f"MySQL guarantees only {MAX_COPIES} copies on replicas, although k is {layout.k}."
     if len({places.key_of(places.CITY, m) for m in layout.voters}) == 2:
         yield _TWO_CITIES
         if layout.lower_k:

@@ -20,9 +20,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config, policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause, request_for
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import MAX_COPIES
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import layout as planner
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import MAX_COPIES
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.runs import RUNS, check, run
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import Cluster
 from ansible_collections.lossless.mysql_ha.tests.unit.manager.config_samples import cluster_file, manager_file

@@ -11,7 +11,7 @@ import dataclasses
 import os
 import shutil
 import subprocess
-from typing import Union
+from typing import Optional, Union
 
 from ...clone.copy import CloneLogin, PreparedClone, finish, follow, from_donor, prepare
 from ...clone.facts import read_clone_facts
@@ -119,7 +119,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         )
 
 
-def xtrabackup_throttle(mib_per_second: int) -> list[str]:
+def xtrabackup_throttle(mib_per_second: Optional[int]) -> list[str]:
     """Return the option for a bandwidth limit. It counts chunks of 10 MiB per second, so that is the lowest limit."""
     return [f"--throttle={max(mib_per_second // 10, 1)}"] if mib_per_second else []
 
