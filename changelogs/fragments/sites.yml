@@ -28,3 +28,7 @@ bugfixes:
   - A membership record that only crash recovery committed no longer makes its server look like the primary.
   - The playbook ``rejoin`` clones a replica that needs purged binlogs, and one run of ``site`` can replace the only semi-sync replica.
   - The manager no longer warns of a changed ``server_uuid`` once that server is registered.
+  - With k=2, the new primary's first commit could wait a second for MySQL to notice its last replica.
+  - The cooldown no longer holds a failover that has already begun, and an earlier refusal no longer hides the next step in the status.
+  - A replica that restarts while a membership record waits for its acknowledgement rejoins by itself.
+  - If a rewind rolled nothing back, the rejoin service retried forever. It now reports that the server must be cloned.
