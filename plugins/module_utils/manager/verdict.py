@@ -210,6 +210,7 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
     began = tick.ended_at if late else None
     marks = {name: _update_member(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
     term = _newest_record(watched.term, [m.answer for m in marks.values() if isinstance(m.answer, Sample)])
+    marks = {name: _accept_registered(mark, term) for name, mark in marks.items()}
     changed = term is not None and (watched.term is None or term.primary_uuid != watched.term.primary_uuid)
     result = dataclasses.replace(
         watched,
@@ -238,6 +239,13 @@ def _newest_record(known: Optional[TermRow], samples: Sequence[Sample]) -> Optio
         if sample.term is not None and _newer(sample.term, term) and not never_acknowledged(sample.term, samples):
             term = sample.term
     return term
+
+
+def _accept_registered(mark: MemberState, term: Optional[TermRow]) -> MemberState:
+    """Forget a change of server_uuid once the membership record lists the new server."""
+    if mark.was_uuid and mark.sample and term and any(m.server_uuid == mark.sample.server_uuid for m in term.members):
+        return dataclasses.replace(mark, was_uuid="")
+    return mark
 
 
 def _newer(row: TermRow, than: Optional[TermRow]) -> bool:
@@ -336,7 +344,7 @@ def _notes(watched: ClusterState, term: TermRow) -> Iterator[str]:
         sample = mark.sample
         if sample is None:
             continue
-        if mark.was_uuid and all(m.server_uuid != sample.server_uuid for m in term.members):
+        if mark.was_uuid:
             yield f"{name} is now a different server: server_uuid changed from {mark.was_uuid} to {sample.server_uuid}"
         if sample.writable and sample is mark.answer and sample.server_uuid != term.primary_uuid:
             yield f"{name} is writable but is not the primary of term {term.term}"

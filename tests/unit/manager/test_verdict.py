@@ -269,6 +269,7 @@ def test_changed_server_uuid_is_no_longer_reported_once_it_is_registered() -> No
     assert story.tick().notes
     story.uuids["db2"] = registered
     assert story.tick().notes == ()
+    assert not story.watched.marks["db2"].was_uuid, "it would be reported again if it left the membership record"
 
 
 def test_second_writable_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
