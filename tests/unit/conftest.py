@@ -34,12 +34,12 @@ def _make_importable() -> None:
 
 _make_importable()
 
-# No deadline: timings are meaningless on a machine that also runs a lab. CI uses the same examples every time, so that
-# its failures are reproducible.
+# No deadline: timings are meaningless on a machine that also runs a lab. Every run uses the same examples, so that its
+# failures are reproducible. HYPOTHESIS_PROFILE=dev tries new ones.
 _QUIET = [HealthCheck.too_slow]
 settings.register_profile("dev", deadline=None, max_examples=150, suppress_health_check=_QUIET)
 settings.register_profile("ci", deadline=None, max_examples=150, suppress_health_check=_QUIET, derandomize=True)
-settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "ci" if os.environ.get("CI") else "dev"))
+settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "ci"))
 
 
 @pytest.fixture(autouse=True)

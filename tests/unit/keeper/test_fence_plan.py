@@ -292,6 +292,7 @@ def violated(facts: Facts, decision: Decision) -> str:
         return "acted on a server that is read-only"
     leased = (
         b is not None
+        and s.primary_uuid == s.server_uuid
         and (b.server_uuid, b.term) == (s.server_uuid, s.term)
         and 0 <= now - b.sent_at <= TIMING.lease
         and (s.k == 0 or (b.source_active and b.wait_count >= s.k))
@@ -328,6 +329,7 @@ Decide = Callable[[Facts, Timing], Decision]
 @given(cases)
 @example(BASE)
 @example(reported(NEWER))
+@example(local(seen=dataclasses.replace(SEEN, primary_uuid=NEW, k=0), beat=dataclasses.replace(OLD, sent_at=NOW)))
 def test_no_decision_violates_a_guarantee(facts: Facts) -> None:
     assert violated(facts, decide(facts, TIMING)) == ""
 
