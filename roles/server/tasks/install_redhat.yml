@@ -4,7 +4,7 @@
     msg: >-
       {{ ansible_facts.distribution }} does not package MySQL Router. For {{ inventory_hostname }}, set
       mysql_ha_install_from to mysql_repository or percona_repository, or to present if you install it yourself.
-  when: server_install_from == 'distribution' and 'mysql-router' in server_packages
+  when: server_install_from == 'distribution' and 'mysql-router' in __server_wanted_packages
 
 - name: Install | Add the MySQL repository
   ansible.builtin.yum_repository:
@@ -25,7 +25,7 @@
     gpgkey: "{{ server_mysql_key }}"
     gpgcheck: true
     module_hotfixes: true
-  when: server_install_from == 'mysql_repository' and 'mysql-router-community' in server_packages
+  when: server_install_from == 'mysql_repository' and 'mysql-router-community' in __server_wanted_packages
 
 - name: Install | Add the Percona repository
   ansible.builtin.yum_repository:
