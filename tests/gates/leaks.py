@@ -52,6 +52,7 @@ PUBLIC_HOSTS = (
     "keepachangelog.com",
     "localhost",
     "opensource.org",
+    "rclone.org",
     "semver.org",
     "spdx.org",
     "www.rfc-editor.org",
