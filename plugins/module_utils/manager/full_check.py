@@ -184,10 +184,10 @@ class FullChecks:
         if not readiness.is_reachable(watched, view.verdict.primary):
             return
         now = self._clock()
-        # A change in connections, write state or replication filters makes the last result out of date.
+        # A change in reachability, connections, write state or replication filters outdates the last result.
         samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
         filters = {sample.name: sample.filters for sample in samples if sample.filters}
-        keepers = {sample.name for sample in samples if sample.keeper_ok}
+        keepers = {sample.name: sample.keeper_ok for sample in samples}
         seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
         known = self._known.get(config.name)
         if known is None:

@@ -207,7 +207,8 @@ class RejoinService:
             repoint.discard_relay_logs(self._session, within=STATEMENT_WITHIN)
             self._log(f"discarded {gtids} from the relay logs (never acknowledged to a client); archived in {archived}")
             return True
-        self._log(f"not replicating: this server has {gtids}, which the primary lacks; archived in {archived}")
+        hint = "" if unacknowledged else f". {self._clone_hint}"
+        self._log(f"not replicating: this server has {gtids}, which the primary lacks; archived in {archived}{hint}")
         if unacknowledged:
             self._clone = self_clone.Attempt(state.server_uuid, str(gtids), archived)
         if extra.applied or unacknowledged:

@@ -170,6 +170,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(62902, id="commits wait on the server of an interrupted promotion"),
         pytest.param(18066, id="a replica restarts while a membership record waits for its acknowledgement"),
         pytest.param(64385, id="a failover is killed during a catch-up, and the donor crashes"),
+        pytest.param(69165, id="a member with errant transactions restarts between two full checks"),
     ],
 )
 def test_rare_history(seed: int) -> None:
