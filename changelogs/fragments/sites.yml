@@ -22,6 +22,9 @@ bugfixes:
   - >-
     If the target of a switchover crashed just after becoming writable, the next run reopened the old primary. That lost
     what clients had committed on the target's own address, bypassing the VIP and the write port.
+  - >-
+    A crashed primary that could reach only the primary of an earlier term truncated its own committed transactions from
+    its binlog. The rewind is now refused (``surplus_of_a_later_term``).
   - A switchover that waited for the cluster lock used an outdated membership record.
   - A failover leaves out one errant or diverged replica if the others suffice, and queries a reachable old primary if no heartbeat is fresh.
   - The keeper fences a server whose interrupted promotion was overtaken by another.

@@ -8,6 +8,8 @@ Truncation is allowed only if the truncated part
 
 * was never acknowledged: the promotion was proven and semi-sync had not degraded, so no client received OK for a
   transaction that the new primary lacks;
+* is older than the new primary's term. A server that replicated in that term wrote its own transactions in a later one,
+  whose record may be only on itself and on unreachable replicas;
 * can be rolled back: it was prepared under an XID, and it is in the last binlog file (a file is closed only when no
   commit is waiting). A statement without an XID, or an XA transaction, has already taken effect;
 * is exactly the unacknowledged transactions: nothing that the new primary lacks remains, and nothing that it has is
@@ -109,9 +111,11 @@ def surplus(present: GtidSet, executed: GtidSet, successor_uuid: str) -> GtidSet
 
 def extra_gtids_in_binlog(stopped: StoppedServer, new_primary: NewPrimary) -> GtidSet:
     """Return the GTIDs in a stopped server's binlog that the new primary lacks."""
-    tail = stopped.tail
-    present = tail.previous | union(each.gtid.as_set() for each in tail.transactions if each.gtid)
-    return surplus(present, new_primary.executed, new_primary.server_uuid)
+    return surplus(_logged(stopped.tail), new_primary.executed, new_primary.server_uuid)
+
+
+def _logged(tail: Tail) -> GtidSet:
+    return tail.previous | union(each.gtid.as_set() for each in tail.transactions if each.gtid)
 
 
 def plan_rewind(stopped: StoppedServer, new_primary: NewPrimary) -> RewindPlan:
@@ -136,6 +140,7 @@ def _reasons(
     stopped: StoppedServer, new_primary: NewPrimary, extra: GtidSet, truncated: list[Transaction]
 ) -> Iterator[Reason]:
     yield from acknowledgement_risks(new_primary)
+    yield from _later_term_reasons(stopped, new_primary, extra)
     yield from _position_reasons(stopped, new_primary, extra, truncated)
     yield from _rollback_reasons(truncated)
     wrong = {name: value for name, value in stopped.persisted.items() if DURABLE.get(name, value) != value}
@@ -181,6 +186,22 @@ def acknowledgement_risks(new_primary: NewPrimary) -> Iterator[Reason]:
             f"before it stopped, this server was not waiting for {before.k} acknowledgements: {', '.join(wrong)}",
             {"reasons": list(wrong), "no_tx": beat.no_tx, "no_tx_base": before.no_tx_base, "k": before.k},
             f"Review the archived transactions first: clients may have received OK for them. {_CLONE_HINT}",
+        )
+
+
+def _later_term_reasons(stopped: StoppedServer, new_primary: NewPrimary, extra: GtidSet) -> Iterator[Reason]:
+    """Yield a reason if the server may have been promoted after the server that appears to be the new primary."""
+    term = new_primary.term.term
+    inherited = next((row.inherited for row in new_primary.promotions if row.term == term), "")
+    replicated = (_logged(stopped.tail) - GtidSet.parse(inherited)).of([new_primary.server_uuid])
+    own = extra.of([stopped.server_uuid])
+    if replicated and own:
+        yield Reason(
+            "surplus_of_a_later_term",
+            f"this server wrote {own} after it replicated from {new_primary.name} in term {term}: it may be the primary"
+            " of a later term",
+            {"gtids": str(own), "replicated": str(replicated), "term": term},
+            "Start mysqld, bring the unreachable members back, and check the cluster status.",
         )
 
 

@@ -90,6 +90,12 @@ def test_gtids_from_the_new_primary_are_not_extra() -> None:
     assert plan_rewind(stopped_state(transaction(100), transaction(6, server=2)), successor()) == NothingToRewind()
 
 
+def test_transactions_from_an_earlier_term_of_the_new_primary_allow_a_rewind() -> None:
+    promotion = dataclasses.replace(NOW_IN_FORCE, inherited=str(gtids("1:1-100,2:1-3")))
+    way = plan_rewind(stopped_state(previous=gtids("1:1-90,2:1-3")), successor(promotions=(promotion,)))
+    assert isinstance(way, Rewind)
+
+
 def test_torn_tail_does_not_prevent_a_rewind() -> None:
     torn = stopped_state(ending=Ending("torn", 20000, 20000, 20050, "half an event"))
     assert isinstance(plan_rewind(torn, successor()), Rewind)
@@ -118,6 +124,12 @@ REFUSED: list[tuple[str, StoppedServer, NewPrimary]] = [
     ("surplus_in_earlier_file", stopped_state(transaction(100), previous=gtids("1:1-101")), successor()),
     ("surplus_of_another_origin", stopped_state(transaction(100), transaction(3, server=3)), successor()),
     ("surplus_of_another_origin", stopped_state(previous=gtids("1:1-90,3:1-2")), successor()),
+    ("surplus_of_a_later_term", stopped_state(previous=gtids("1:1-90,2:1-5")), successor()),
+    (
+        "surplus_of_a_later_term",
+        stopped_state(previous=gtids("1:1-90,2:1-4")),
+        successor(promotions=(dataclasses.replace(NOW_IN_FORCE, inherited=str(gtids("1:1-100,2:1-3"))),)),
+    ),
     ("surplus_not_at_the_end", stopped_state(transaction(101), transaction(100, start=20000, end=20100)), successor()),
     ("not_only_prepared", stopped_state(transaction(101, ends="commit", xid="")), successor()),
     ("not_only_prepared", stopped_state(transaction(101, ends="query", xid="")), successor()),

@@ -171,6 +171,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(18066, id="a replica restarts while a membership record waits for its acknowledgement"),
         pytest.param(64385, id="a failover is killed during a catch-up, and the donor crashes"),
         pytest.param(69165, id="a member with errant transactions restarts between two full checks"),
+        pytest.param(75256, id="a crashed primary reaches only the primary of an earlier term"),
     ],
 )
 def test_rare_history(seed: int) -> None:
