@@ -53,7 +53,7 @@
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
-      when: __server_accounts_made.results | selectattr('pending', 'defined') | selectattr('pending') | length > 0
+      when: __server_accounts_made.pending | default(false)
 
 - name: Deploy the manager, where the inventory has hosts for it or it is installed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"

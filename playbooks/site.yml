@@ -101,13 +101,11 @@
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
-      when: >-
-        (__server_accounts_made | default({})).results | default([])
-        | selectattr('pending', 'defined') | selectattr('pending') | list | length > 0
+      when: __server_accounts_made.pending | default(false)
 
 - name: Deploy the keepers, which hold the lease, the write port and the VIPs
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
-  gather_facts: true
+  gather_facts: false
   become: true
   any_errors_fatal: true
   pre_tasks:
@@ -115,6 +113,9 @@
       ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.vip
+      vars:
+        # Unless tags have skipped them, the role's checks have run and the library is installed.
+        __vip_is_prepared: "{{ __vip_probed is defined and __server_host is defined }}"
 
 - name: Deploy the manager, where the inventory has hosts for it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, stand_in=false, skippable=true, reachable=true) }}"

@@ -8,34 +8,16 @@
 
 - name: Write the report
   block:
-    - name: Create the report directory
+    - name: Write the JSON and HTML report {{ artifact_name }}
       delegate_to: localhost
       become: false
-      ansible.builtin.file:
-        path: "{{ mysql_ha_reports }}"
-        state: directory
-        mode: "0755"
-      check_mode: false
-      changed_when: false
-
-    - name: Write the JSON report {{ artifact_name }}
-      delegate_to: localhost
-      become: false
-      ansible.builtin.copy:
-        content: "{{ artifact | to_nice_json }}\n"
-        dest: "{{ mysql_ha_reports }}/{{ artifact_name }}.json"
-        mode: "0644"
-      check_mode: false
-      diff: false
-      changed_when: false
-
-    - name: Write the HTML report {{ artifact_name }}
-      delegate_to: localhost
-      become: false
-      ansible.builtin.template:
-        src: artifact.html.j2
-        dest: "{{ mysql_ha_reports }}/{{ artifact_name }}.html"
-        mode: "0644"
+      lossless.mysql_ha.mysql_host_files:
+        files:
+          - {path: "{{ mysql_ha_reports }}", state: any_directory, mode: "0755"}
+          - {path: "{{ mysql_ha_reports }}/{{ artifact_name }}.json", content: "{{ artifact | to_nice_json }}\n", mode: "0644"}
+          - path: "{{ mysql_ha_reports }}/{{ artifact_name }}.html"
+            content: "{{ lookup('ansible.builtin.template', 'artifact.html.j2') }}"
+            mode: "0644"
       check_mode: false
       diff: false
       changed_when: false

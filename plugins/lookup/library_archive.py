@@ -20,6 +20,10 @@ options:
     type: list
     elements: str
     default: []
+  digest:
+    description: Return the library's digest instead, to compare with that of M(lossless.mysql_ha.mysql_host_info).
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -31,7 +35,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _raw:
-  description: The path of the archive.
+  description: The path of the archive, or the digest.
   type: list
   elements: str
 """
@@ -46,27 +50,33 @@ from typing import Any
 from ansible import constants
 from ansible.plugins.lookup import LookupBase
 
+from ..module_utils.host import library
+
 PREFIX = "ansible_collections/lossless/mysql_ha/plugins/module_utils"
-# Needs ansible, which the hosts do not have.
-EXCLUDED = frozenset({"ansible.py"})
+# These need ansible, which the hosts do not have.
+EXCLUDED = frozenset({"ansible.py", "ansible_module.py"})
+
+
+def contents(source: Path) -> dict[str, bytes]:
+    """Return the Python files below ``source``, by their path in the archive."""
+    files = sorted(path.relative_to(source) for path in source.rglob("*.py"))
+    return {f"{PREFIX}/{file}": (source / file).read_bytes() for file in files if str(file) not in EXCLUDED}
 
 
 def archive(source: Path) -> bytes:
     """Return a reproducible tar archive of the Python files below ``source``, independent of time and user."""
-    files = sorted(path for path in source.rglob("*.py") if str(path.relative_to(source)) not in EXCLUDED)
-    directories = {Path(PREFIX)} | set(Path(PREFIX).parents)
-    directories |= {Path(PREFIX, parent) for file in files for parent in file.relative_to(source).parents}
-    directories.discard(Path("."))
+    files = contents(source)
+    directories = {parent for name in files for parent in Path(name).parents} - {Path(".")}
+    manifest = "".join(f"{name}\n" for name in files).encode()
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for directory in sorted(directories):
             entry = tarfile.TarInfo(str(directory))
             entry.type, entry.mode = tarfile.DIRTYPE, 0o755
             tar.addfile(entry)
-        for file in files:
-            content = file.read_bytes()
-            entry = tarfile.TarInfo(str(Path(PREFIX, file.relative_to(source))))
-            entry.size, entry.mode = len(content), 0o644
+        for name, content in {**files, library.MANIFEST: manifest}.items():
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.mode = len(content), library.FILE_MODE
             # Python validates bytecode caches by mtime and size, so different content must get a different mtime.
             entry.mtime = int(hashlib.sha256(content).hexdigest()[:7], 16)
             tar.addfile(entry, io.BytesIO(content))
@@ -77,8 +87,12 @@ class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
-        """Write the archive unless it exists, and return its path."""
-        content = archive(Path(__file__).resolve().parent.parent / "module_utils")
+        """Write the archive unless it exists, and return its path; or return the digest."""
+        self.set_options(var_options=variables, direct=kwargs)
+        source = Path(__file__).resolve().parent.parent / "module_utils"
+        if self.get_option("digest"):
+            return [library.digest(contents(source))]
+        content = archive(source)
         name = f"lossless-mysql-ha-{hashlib.sha256(content).hexdigest()[:16]}.tar"
         path = Path(constants.DEFAULT_LOCAL_TMP) / name
         if not path.exists():

@@ -28,9 +28,29 @@ description:
 options:
   user:
     description:
-      - The name of the account.
+      - The name of the account. Either this option or O(accounts) is required.
     type: str
-    required: true
+  accounts:
+    description:
+      - Several accounts, instead of O(user), O(duty) and O(password). The other options apply to each.
+      - They are converged in this order. The module stops at the first that fails.
+    type: list
+    elements: dict
+    suboptions:
+      user:
+        description: See O(user).
+        type: str
+        required: true
+      duty:
+        description: See O(duty).
+        type: str
+        required: true
+        choices:
+          [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery,
+           router]
+      password:
+        description: See O(password).
+        type: str
   host:
     description:
       - The host from which the account may connect.
@@ -39,8 +59,8 @@ options:
   duty:
     description:
       - The purpose of the account, which determines its grants. The notes explain why each grant is needed.
+      - Required with O(user).
     type: str
-    required: true
     choices:
       [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery, router]
   password:
@@ -198,13 +218,13 @@ via:
   returned: success
   sample: primary
 changes:
-  description: The changes that were made, or would be made in check mode.
+  description: The changes that were made, or would be made in check mode. With O(accounts), each names its account.
   type: list
   elements: str
   returned: success
   sample: ["set the password"]
 pending:
-  description: Whether the account is not replicated yet. Run again when enough semi-sync replicas are connected.
+  description: Whether an account is not replicated yet. Run again when enough semi-sync replicas are connected.
   type: bool
   returned: success
   sample: false
@@ -229,28 +249,23 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.ansible import O
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import account_change, accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 
+DUTIES = [
+    *("admin", "manager", "monitor", "reconcile", "keeper", "clone", "replication"),
+    *("backup", "stream", "drill", "group", "recovery", "router"),
+]
 SPEC: dict[str, Any] = {
-    "user": {"type": "str", "required": True},
-    "host": {"type": "str", "default": "%"},
-    "duty": {
-        "type": "str",
-        "required": True,
-        "choices": [
-            "admin",
-            "manager",
-            "monitor",
-            "reconcile",
-            "keeper",
-            "clone",
-            "replication",
-            "backup",
-            "stream",
-            "drill",
-            "group",
-            "recovery",
-            "router",
-        ],
+    "user": {"type": "str"},
+    "accounts": {
+        "type": "list",
+        "elements": "dict",
+        "options": {
+            "user": {"type": "str", "required": True},
+            "duty": {"type": "str", "required": True, "choices": DUTIES},
+            "password": {"type": "str", "no_log": True},
+        },
     },
+    "host": {"type": "str", "default": "%"},
+    "duty": {"type": "str", "choices": DUTIES},
     "password": {"type": "str", "no_log": True},
     "keep_old_password": {"type": "bool", "default": False, "no_log": False},
     "require_tls": {"type": "bool", "default": True},
@@ -283,8 +298,27 @@ def converge_account(params: Mapping[str, Any], check_mode: bool, warn: Callable
     return Outcome(done.changed, result, done.before, done.after)
 
 
+def converge_accounts(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> Outcome:
+    if params["accounts"] is None:
+        return converge_account(params, check_mode, warn)
+    done = [(each["user"], converge_account({**params, **each}, check_mode, warn)) for each in params["accounts"]]
+    changed = [outcome for _user, outcome in done if outcome.changed]
+    result = {
+        "via": done[-1][1].values["via"] if done else "",
+        "changes": [f"{user}: {change}" for user, outcome in done for change in outcome.values["changes"]],
+        "pending": any(outcome.values["pending"] for _user, outcome in done),
+    }
+    return Outcome(bool(changed), result, "".join(c.before for c in changed), "".join(c.after for c in changed))
+
+
 def main() -> None:
-    run(SPEC, converge_account)
+    run(
+        SPEC,
+        converge_accounts,
+        required_one_of=[("user", "accounts")],
+        required_together=[("user", "duty")],
+        mutually_exclusive=[("accounts", "user"), ("accounts", "password")],
+    )
 
 
 if __name__ == "__main__":

@@ -77,7 +77,7 @@ next_step:
   type: str
 """
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible_module as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.preflight import Request, check
 
 SPEC = {

@@ -19,7 +19,9 @@ import pytest
 CHECKOUT = Path(__file__).resolve().parents[2]
 COLLECTION = "ansible_collections.lossless.mysql_ha."
 # The only file of module_utils that imports Ansible.
-ADAPTER = "ansible"
+ADAPTER = "ansible_module"
+# The modules' shared options, which may import any package.
+OPTIONS = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
 BASE = frozenset({"gtid", "errors", "refusal", "coerce", "units", "service_log"})
@@ -43,6 +45,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "hook_environment": frozenset(),
     "html_style": frozenset(),
     "html_frame": frozenset({"html_style"}),
+    "host": frozenset({"base", "durable_file"}),
     "server": frozenset({"base"}),
     "topology": frozenset({"base", "server"}),
     "binlog": frozenset({"base"}),
@@ -303,7 +306,7 @@ def dependency_violations(root: Path) -> Iterator[str]:
     """Report imports between the packages of module_utils that PACKAGES does not allow."""
     for source in sources(root, "plugins/module_utils"):
         package = package_of(source.utils_path)
-        if package == ADAPTER:
+        if package in (ADAPTER, OPTIONS):
             continue
         if package not in PACKAGES:
             yield f"{source.name}: the package {package!r} is not in PACKAGES"
@@ -536,7 +539,8 @@ GOOD = {
     "plugins/module_utils/__init__.py": "",
     "plugins/module_utils/errors.py": '"""Pure."""\nclass HaError(Exception): ...',
     "plugins/module_utils/gtid.py": '"""Pure."""\nimport re\nfrom .errors import HaError',
-    "plugins/module_utils/ansible.py": "from ansible.module_utils import basic\nfrom .errors import HaError",
+    "plugins/module_utils/ansible.py": "from .ansible_module import run",
+    "plugins/module_utils/ansible_module.py": "from ansible.module_utils import basic\nfrom .errors import HaError",
     "plugins/module_utils/server/__init__.py": "",
     "plugins/module_utils/server/state.py": '"""Pure."""\nimport dataclasses\nfrom ..gtid import GtidSet',
     "plugins/module_utils/server/session.py": "import pymysql\nfrom ..errors import HaError\nfrom . import state",
@@ -547,7 +551,7 @@ GOOD = {
     "plugins/module_utils/failover/plan.py": '"""Pure."""\n'
     "from ..topology import diagnose\nfrom ..topology.diagnose import y",
     "plugins/modules/mysql_x.py": (
-        f"from {COLLECTION}plugins.module_utils import ansible as glue\n"
+        f"from {COLLECTION}plugins.module_utils import ansible_module as glue\n"
         f"from {COLLECTION}plugins.module_utils.failover.plan import z\n"
     ),
     "roles/drill/files/writer.py": "import time\nimport pymysql",

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.ansible_module import UNLOGGED_OPTIONS
 
 basic = pytest.importorskip("ansible.module_utils.basic")
 testing = pytest.importorskip("ansible.module_utils.testing")
@@ -82,9 +83,23 @@ def test_carried_state_is_returned_but_not_logged(
 
 def test_every_module_with_carried_state_is_covered() -> None:
     every = {path.stem for path in MODULES.glob("mysql_*.py")}
-    assert {name for name in every if not glue.UNLOGGED_OPTIONS.isdisjoint(getattr(module(name), "SPEC", {}))} == set(
-        NEEDED
-    )
+    unlogged = {name for name in every if not UNLOGGED_OPTIONS.isdisjoint(getattr(module(name), "SPEC", {}))}
+    assert unlogged == {*NEEDED, *IN_A_LIST}
+
+
+ESCAPED = f"{CANARY}\\'\"\n"
+IN_A_LIST = {
+    "mysql_account": {"accounts": [{"user": "u", "duty": "admin", "password": ESCAPED}]},
+    "mysql_host_files": {"files": [{"path": "/srv/file", "mode": "0600", "secret": ESCAPED}]},
+    "mysql_host_info": {"drafts": {"/srv/file": ESCAPED}},
+}
+
+
+@pytest.mark.parametrize("name", IN_A_LIST)
+def test_content_in_a_list_is_not_logged(name: str, logged: list[str]) -> None:
+    with testing.patch_module_args(IN_A_LIST[name]), pytest.raises(SystemExit):
+        glue.run(module(name).SPEC, lambda *_arguments: glue.Outcome(False, {}))
+    assert "Invoked with" in "".join(logged) and CANARY not in "".join(logged)
 
 
 def test_other_lines_are_logged_as_they_are(logged: list[str], capsys: pytest.CaptureFixture[str]) -> None:

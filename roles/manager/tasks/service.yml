@@ -1,12 +1,4 @@
 ---
-- name: Service | Create the configuration directory
-  ansible.builtin.file:
-    path: "{{ __manager_config | dirname }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
 # A module that ran here earlier may have created it with its own umask.
 - name: Service | Create the default parent directory of the failover journals
   ansible.builtin.file:
@@ -17,14 +9,31 @@
     mode: "0755"
   when: manager_journal_directory is match('/var/lib/lossless-mysql-ha/')
 
-# The setgid bit marks the directory as shared: the collection gives files created in it to that group (journal.py).
-- name: Service | Create the failover journal directory, shared with the modules
-  ansible.builtin.file:
-    path: "{{ manager_journal_directory }}"
-    state: directory
-    owner: root
-    group: "{{ __manager_user }}"
-    mode: "02770"
+- name: Service | Install the directories, the configuration, the CLI and the unit
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - {path: "{{ __manager_config | dirname }}", state: directory, owner: root, group: root, mode: "0755"}
+      # The setgid bit marks the directory as shared: the collection gives files created in it to that group (journal.py).
+      - {path: "{{ manager_journal_directory }}", state: directory, owner: root, group: "{{ __manager_user }}", mode: "02770"}
+      - path: "{{ __manager_config }}"
+        secret: "{{ lookup('ansible.builtin.template', 'manager.json.j2') }}"
+        owner: "{{ __manager_user }}"
+        group: "{{ __manager_user }}"
+        mode: "0600"
+        # Validation errors name the invalid line, and quote no values.
+        validate: [env, PYTHONDONTWRITEBYTECODE=1, "PYTHONPATH={{ __manager_library }}", "{{ manager_python }}", -m,
+                   "{{ __manager_package }}.service", --check, --config]
+      - path: /usr/local/bin/mysql-ha
+        content: "{{ lookup('ansible.builtin.template', 'mysql-ha.j2') }}"
+        owner: root
+        group: root
+        mode: "0755"
+      - path: /etc/systemd/system/{{ __manager_unit }}.service
+        content: "{{ lookup('ansible.builtin.template', 'manager.service.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"
+  register: __manager_written
 
 # Do not follow links: the manager's user can write here and must not be able to redirect root.
 - name: Service | Share the existing failover journals
@@ -36,28 +45,6 @@
     group: "{{ __manager_user }}"
     mode: u+rwX,g+rwX,o-rwx
 
-# The manager validates the file before the old one is replaced, and reports the invalid line. No password reaches the
-# output: diff is off, and validation errors quote no values.
-- name: Service | Write the configuration
-  ansible.builtin.template:
-    src: manager.json.j2
-    dest: "{{ __manager_config }}"
-    owner: "{{ __manager_user }}"
-    group: "{{ __manager_user }}"
-    mode: "0600"
-    validate: >-
-      /usr/bin/env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH={{ __manager_library }}
-      {{ manager_python }} -m {{ __manager_package }}.service --check --config %s
-  diff: false
-
-- name: Service | Install the CLI
-  ansible.builtin.template:
-    src: mysql-ha.j2
-    dest: /usr/local/bin/mysql-ha
-    owner: root
-    group: root
-    mode: "0755"
-
 - name: Service | Install the man page and the bash completion
   ansible.builtin.copy:
     src: share/
@@ -66,20 +53,6 @@
     group: root
     mode: "0644"
     directory_mode: "0755"
-
-- name: Service | Install the unit
-  ansible.builtin.template:
-    src: manager.service.j2
-    dest: /etc/systemd/system/{{ __manager_unit }}.service
-    owner: root
-    group: root
-    mode: "0644"
-  register: __manager_unit_written
-
-- name: Service | Reload systemd
-  ansible.builtin.systemd_service:
-    daemon_reload: true
-  when: __manager_unit_written is changed  # noqa: no-handler - has to be before the start, not at the end of the play
 
 - name: Service | Register the backup host
   ansible.builtin.include_tasks: register_backup_host.yml
@@ -90,4 +63,5 @@
 - name: Service | Start or restart the manager
   ansible.builtin.include_tasks: restart.yml
   vars:
-    __manager_starts: "{{ not (ansible_check_mode and __manager_unit_written is changed) }}"  # systemd may not know it yet
+    # In check mode, systemd does not know a new unit.
+    __manager_starts: "{{ not (ansible_check_mode and __manager_written.changed_paths | select('search', '[.]service$') | list) }}"

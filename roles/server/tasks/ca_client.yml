@@ -1,13 +1,5 @@
 ---
 # Entry point: installs the CA certificate on a host that connects to the servers.
-- name: CA client | Create the directory
-  ansible.builtin.file:
-    path: "{{ __server_tls_directory }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
 - name: CA client | Read the CA certificate
   ansible.builtin.slurp:
     src: "{{ __server_ca_directory }}/ca.pem"
@@ -16,13 +8,15 @@
   when: server_tls_ca_cert == '' and not __server_ca_is_down
 
 - name: CA client | Install the CA certificate
-  ansible.builtin.copy:
-    content: >-
-      {{ (__server_ca_pem.content | b64decode) if server_tls_ca_cert == ''
-         else server_tls_ca_cert if '-----BEGIN' in server_tls_ca_cert
-         else lookup('ansible.builtin.file', server_tls_ca_cert, rstrip=false) }}
-    dest: "{{ __server_tls_directory }}/ca.pem"
-    owner: root
-    group: root
-    mode: "0644"
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - "{{ __server_tls_directory_entry }}"
+      - path: "{{ __server_tls_directory }}/ca.pem"
+        content: >-
+          {{ (__server_ca_pem.content | b64decode) if server_tls_ca_cert == ''
+             else server_tls_ca_cert if '-----BEGIN' in server_tls_ca_cert
+             else lookup('ansible.builtin.file', server_tls_ca_cert, rstrip=false) }}
+        owner: root
+        group: root
+        mode: "0644"
   when: server_tls_ca_cert != '' or not __server_ca_is_down

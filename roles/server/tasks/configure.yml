@@ -1,27 +1,4 @@
 ---
-- name: Configure | Create the systemd drop-in directory
-  ansible.builtin.file:
-    path: "/etc/systemd/system/{{ __server_unit }}.service.d"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
-- name: Configure | Install the systemd drop-in
-  ansible.builtin.template:
-    src: lossless.conf.j2
-    dest: "/etc/systemd/system/{{ __server_unit }}.service.d/lossless.conf"
-    owner: root
-    group: root
-    mode: "0644"
-  register: __server_unit_file
-
-# Must come before the option file: a server restarted in between would run without its binlog.
-- name: Configure | Reload systemd
-  ansible.builtin.systemd_service:
-    daemon_reload: true
-  when: __server_unit_file is changed  # noqa: no-handler - has to be before the option file
-
 - name: Configure | Include the option file directory
   ansible.builtin.lineinfile:
     path: "{{ __server_include_file }}"
@@ -34,13 +11,41 @@
     mode: "0644"
   when: __server_include_file != ''
 
-- name: Configure | Write the collection's option file, which is read last
-  ansible.builtin.template:
-    src: lossless.cnf.j2
-    dest: "{{ __server_config }}"
-    owner: root
-    group: root
-    mode: "0644"
+# systemd loads the drop-in before the option file is written: a server restarted in between would run without its
+# binlog.
+- name: Configure | Install the option file, the pre-start check and the rejoin service
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - path: "{{ __server_datadir }}"
+        state: directory
+        owner: mysql
+        group: mysql
+        # On the RHEL family the socket is in this directory, and clients must be able to reach it.
+        mode: "{{ '0751' if server_socket | dirname == __server_datadir else '0750' }}"
+      - {path: "/etc/systemd/system/{{ __server_unit }}.service.d", state: directory, owner: root, group: root, mode: "0755"}
+      - path: "/etc/systemd/system/{{ __server_unit }}.service.d/lossless.conf"
+        content: "{{ lookup('ansible.builtin.template', 'lossless.conf.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - path: "/etc/systemd/system/{{ __server_rejoin_unit }}.service"
+        content: "{{ lookup('ansible.builtin.template', 'rejoin.service.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - path: "{{ __server_config }}"
+        content: "{{ lookup('ansible.builtin.template', 'lossless.cnf.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - path: "{{ __server_rejoin_config }}"
+        secret: "{{ lookup('ansible.builtin.template', 'rejoin.json.j2') }}"
+        owner: root
+        group: root
+        mode: "0600"
+        validate: >-
+          {{ ['env', 'PYTHONDONTWRITEBYTECODE=1'] + __server_run_module + [__server_package ~ '.rejoin.gate', '--check', '--config'] }}
 
 - name: Configure | Configure AppArmor and SELinux
   ansible.builtin.include_tasks: security_modules.yml
+  when: "'enabled' in [ansible_facts.apparmor.status | default(''), ansible_facts.selinux.status | default('')]"

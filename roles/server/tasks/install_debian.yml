@@ -36,14 +36,15 @@
     signed_by: "{{ server_percona_key }}"
   when: server_install_from == 'percona_repository'
 
-- name: Install | List the installed packages
-  ansible.builtin.package_facts:
-    manager: auto
+- name: Install | Look for missing packages
+  lossless.mysql_ha.mysql_host_info:
+    packages: "{{ __server_wanted_packages }}"
+  register: __server_packages_found
 
 # The package server is contacted only if a package is missing.
 - name: Install | Install the packages
   ansible.builtin.apt:
-    name: "{{ __server_missing_packages }}"
+    name: "{{ __server_packages_found.missing_packages }}"
     state: present
     install_recommends: false
     update_cache: true
@@ -57,7 +58,4 @@
   changed_when: true
   # Check mode does not update the package index, which may be empty on a new host.
   failed_when: __server_apt is failed and not (ansible_check_mode and 'No package matching' in __server_apt.msg)
-  when: __server_missing_packages | length > 0
-  vars:
-    __server_missing_packages: >-
-      {{ __server_wanted_packages | difference(ansible_facts.packages.keys()) }}
+  when: __server_packages_found.missing_packages | length > 0

@@ -1,24 +1,10 @@
 ---
 # Entry point: installs the collection's module_utils where the services import them.
-- name: Library | Install tar, which minimal installations of the RHEL family lack
-  ansible.builtin.include_tasks: packages.yml
-  vars:
-    server_install: [gzip, tar]
-  when: ansible_facts.os_family | default('') == 'RedHat'
+- name: Library | Read the digest of the installed library
+  lossless.mysql_ha.mysql_host_info:
+    library: "{{ __server_library }}"
+  register: __server_library_found
 
-- name: Library | Create the directory
-  ansible.builtin.file:
-    path: /usr/lib/lossless-mysql-ha
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-  register: __server_library_directory
-
-- name: Library | Install the files
-  ansible.builtin.unarchive:
-    src: "{{ lookup('lossless.mysql_ha.library_archive') }}"
-    dest: /usr/lib/lossless-mysql-ha
-    owner: root
-    group: root
-  when: not (ansible_check_mode and __server_library_directory is changed)
+- name: Library | Install the library
+  ansible.builtin.include_tasks: library_install.yml
+  when: __server_library_found.library != lookup('lossless.mysql_ha.library_archive', digest=true)

@@ -11,8 +11,9 @@
       tags: [mysql_ha_accounts]
 
     - name: Install the library of the services
-      ansible.builtin.include_tasks: {file: library.yml, apply: {tags: [mysql_ha_accounts]}}
+      ansible.builtin.include_tasks: {file: library_install.yml, apply: {tags: [mysql_ha_accounts]}}
       tags: [mysql_ha_accounts]
+      when: __server_host.library != lookup('lossless.mysql_ha.library_archive', digest=true)
 
     - name: Report what check mode cannot predict
       ansible.builtin.debug:
@@ -35,9 +36,6 @@
 
         - name: Write the configuration
           ansible.builtin.include_tasks: configure.yml
-
-        - name: Configure the pre-start check and the automatic rejoin
-          ansible.builtin.include_tasks: rejoin.yml
 
         - name: Start mysqld, or restart it if needed
           ansible.builtin.include_tasks: service.yml

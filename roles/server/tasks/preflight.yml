@@ -38,16 +38,11 @@
       the group of the database hosts.
     quiet: true
 
+- name: Preflight | Read the host
+  ansible.builtin.include_tasks: host.yml
+
 # mysqld binds its admin port to one address. Behind NAT, or if /etc/hosts maps the host's name to 127.0.1.1, mysqld
 # would fail to start or be unreachable.
-- name: Preflight | Resolve the admin address on this host
-  ansible.builtin.command:
-    argv: [getent, ahosts, "{{ server_admin_address }}"]
-  register: __server_admin_resolved
-  changed_when: false
-  failed_when: false
-  check_mode: false
-
 - name: Preflight | Check that the admin address is local
   ansible.builtin.assert:
     that: >-
@@ -62,7 +57,7 @@
       Set mysql_ha_address on the host to the one that the other servers use. Nothing was changed.
     quiet: true
   vars:
-    __server_admin_means: "{{ (__server_admin_resolved.stdout.split() | first) if __server_admin_resolved.stdout else '' }}"
+    __server_admin_means: "{{ __server_host.commands.admin_address.stdout.split() | first | default('') }}"
 
 - name: Preflight | Check that every server_id is valid and unique
   ansible.builtin.assert:

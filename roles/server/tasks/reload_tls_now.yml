@@ -13,9 +13,6 @@
   changed_when: true
 
 - name: Service | Record the checksums of the loaded certificates
-  ansible.builtin.copy:
-    content: "{{ __server_tls_checksums }}"
-    dest: "{{ __server_tls_directory }}/in-use"
-    owner: root
-    group: root
-    mode: "0600"
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - {path: "{{ __server_tls_directory }}/in-use", content: "{{ __server_tls_checksums }}", mode: "0600"}

@@ -1,11 +1,5 @@
 ---
 # Ubuntu's packages include an AppArmor profile; Oracle's packages for Debian do not.
-- name: Configure | Look for the AppArmor profile of mysqld
-  ansible.builtin.stat:
-    path: /etc/apparmor.d/usr.sbin.mysqld
-    get_checksum: false
-  register: __server_apparmor_profile
-
 - name: Configure | Extend the AppArmor profile of mysqld
   ansible.builtin.copy:
     content: |
@@ -22,7 +16,7 @@
     group: root
     mode: "0644"
   register: __server_apparmor
-  when: __server_apparmor_profile.stat.exists and ansible_facts.apparmor.status | default('disabled') == 'enabled'
+  when: __server_host.paths[__server_apparmor_profile].exists and ansible_facts.apparmor.status | default('disabled') == 'enabled'
 
 # Not a handler: mysqld is started by the tasks that follow.
 - name: Configure | Reload the AppArmor profile # noqa: no-handler
@@ -30,7 +24,7 @@
     argv:
       - apparmor_parser
       - --replace
-      - /etc/apparmor.d/usr.sbin.mysqld
+      - "{{ __server_apparmor_profile }}"
   changed_when: true
   when: __server_apparmor is changed
 

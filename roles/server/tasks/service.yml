@@ -1,32 +1,19 @@
 ---
-- name: Service | Create the data directory
-  ansible.builtin.file:
-    path: "{{ __server_datadir }}"
-    state: directory
-    owner: mysql
-    group: mysql
-    # On the RHEL family the socket is in this directory, and clients must be able to reach it.
-    mode: "{{ '0751' if server_socket | dirname == __server_datadir else '0750' }}"
-
-- name: Service | Look for the data dictionary
-  ansible.builtin.stat:
-    path: "{{ __server_datadir }}/mysql.ibd"
-    get_checksum: false
-  register: __server_dictionary
-
 - name: Service | Initialize the data directory
   ansible.builtin.include_tasks: initialize.yml
-  when: not __server_dictionary.stat.exists
+  when: not __server_host.paths[__server_dictionary].exists
 
 - name: Service | Start mysqld and enable it at boot
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}"
     state: started
     enabled: true
+  when: not (__server_host.units[__server_unit].enabled and __server_host.units[__server_unit].active)
 
 # A server that was stopped could not be adopted earlier.
 - name: Service | Grant the host's root user socket access
   ansible.builtin.include_tasks: adopt.yml
+  when: not (__server_adopted.stdout | from_json).answers
 
 - name: Service | Read the server status
   ansible.builtin.include_tasks: status.yml

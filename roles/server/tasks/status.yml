@@ -1,19 +1,7 @@
 ---
 - name: Status | Query the server
   ansible.builtin.command:
-    argv:
-      - "{{ server_python }}"
-      - -m
-      - "{{ __server_package }}.server.local"
-      - status
-      - --socket
-      - "{{ server_socket }}"
-      - --config
-      - "{{ __server_status_of | default(__server_config) }}"
-      - --acknowledgement
-      - "{{ server_acknowledgement }}"
-  environment:
-    PYTHONPATH: "{{ __server_library }}"
+    argv: "{{ __server_status_command + ['--config', __server_config] }}"
   register: __server_status_answer
   changed_when: false
   check_mode: false

@@ -1,12 +1,4 @@
 ---
-- name: TLS | Create the directory
-  ansible.builtin.file:
-    path: "{{ __server_tls_directory }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-
 - name: TLS | Check that a certificate exists, because the CA host is unreachable
   ansible.builtin.stat:
     path: "{{ __server_tls_directory }}/cert.pem"
@@ -23,10 +15,3 @@
 - name: TLS | Install a custom certificate
   ansible.builtin.include_tasks: tls_custom.yml
   when: server_tls_cert != ''
-
-- name: TLS | Set the permissions of the key
-  ansible.builtin.file:
-    path: "{{ __server_tls_directory }}/key.pem"
-    owner: root
-    group: "{{ __server_tls_group }}"
-    mode: "0640"

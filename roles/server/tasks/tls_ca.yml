@@ -1,33 +1,14 @@
 ---
-# Created implicitly, it would get the CA directory's mode, and modules that do not run as root could not read the CA
-# certificate.
-- name: TLS | Create the parent of the CA directory
-  ansible.builtin.file:
-    path: "{{ __server_directory }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0755"
-  delegate_to: "{{ server_tls_ca_host }}"
-  run_once: true # noqa: run-once[task] - one authority for all
-
-- name: TLS | Create the CA directory
-  ansible.builtin.file:
-    path: "{{ __server_ca_directory }}"
-    state: directory
-    owner: root
-    group: root
-    mode: "0700"
-  delegate_to: "{{ server_tls_ca_host }}"
-  run_once: true # noqa: run-once[task] - one authority for all
-
-- name: TLS | Write the OpenSSL configuration of the CA
-  ansible.builtin.template:
-    src: ca.cnf.j2
-    dest: "{{ __server_ca_directory }}/ca.cnf"
-    owner: root
-    group: root
-    mode: "0600"
+- name: TLS | Create the CA directory and its OpenSSL configuration
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - {path: "{{ __server_directory }}", state: directory, owner: root, group: root, mode: "0755"}
+      - {path: "{{ __server_ca_directory }}", state: directory, owner: root, group: root, mode: "0700"}
+      - path: "{{ __server_ca_directory }}/ca.cnf"
+        content: "{{ lookup('ansible.builtin.template', 'ca.cnf.j2') }}"
+        owner: root
+        group: root
+        mode: "0600"
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 

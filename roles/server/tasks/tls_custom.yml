@@ -1,18 +1,17 @@
 ---
 - name: TLS | Install the custom CA, key and certificate
-  ansible.builtin.copy:
-    content: >-
-      {{ __server_given.content if '-----BEGIN' in __server_given.content
-         else lookup('ansible.builtin.file', __server_given.content, rstrip=false) }}
-    dest: "{{ __server_tls_directory }}/{{ __server_given.name }}"
-    owner: root
-    group: "{{ __server_tls_group if __server_given.name == 'key.pem' else 'root' }}"
-    mode: "{{ '0640' if __server_given.name == 'key.pem' else '0644' }}"
-  loop:
-    - {name: ca.pem, content: "{{ server_tls_ca_cert }}"}
-    - {name: key.pem, content: "{{ server_tls_key }}"}
-    - {name: cert.pem, content: "{{ server_tls_cert }}"}
-  loop_control:
-    loop_var: __server_given
-    label: "{{ __server_given.name }}"
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - "{{ __server_tls_directory_entry }}"
+      - {path: "{{ __server_tls_directory }}/ca.pem", content: "{{ __server_pem[0] }}", owner: root, group: root, mode: "0644"}
+      - "{{ __server_tls_key_entry | combine({'state': 'file', 'secret': __server_pem[1]}) }}"
+      - {path: "{{ __server_tls_directory }}/cert.pem", content: "{{ __server_pem[2] }}", owner: root, group: root, mode: "0644"}
+  vars:
+    __server_pem: >-
+      {%- set found = [] -%}
+      {%- for given in [server_tls_ca_cert, server_tls_key, server_tls_cert] -%}
+      {%- set _ = found.append(given if '-----BEGIN' in given else lookup('ansible.builtin.file', given, rstrip=false)) -%}
+      {%- endfor -%}
+      {{ found }}
+  # A certificate file may contain the key too.
   no_log: true

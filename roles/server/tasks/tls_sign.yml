@@ -1,4 +1,18 @@
 ---
+# The key is generated on this host and never leaves it.
+- name: TLS | Generate the server key
+  ansible.builtin.command:
+    argv:
+      - openssl
+      - genpkey
+      - -algorithm
+      - EC
+      - -pkeyopt
+      - ec_paramgen_curve:P-256
+      - -out
+      - "{{ __server_tls_directory }}/key.pem"
+    creates: "{{ __server_tls_directory }}/key.pem"
+
 - name: TLS | Create the certificate signing request (CSR)
   ansible.builtin.command:
     argv:
@@ -11,32 +25,18 @@
       - -subj
       # The host names are in subjectAltName. The CN is only informational, and limited to 64 characters.
       - "/CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
-      - -out
-      - "{{ __server_tls_directory }}/cert.csr"
+  register: __server_tls_csr
   changed_when: true
 
-- name: TLS | Read the CSR
-  ansible.builtin.slurp:
-    src: "{{ __server_tls_directory }}/cert.csr"
-  register: __server_tls_csr
-  when: not ansible_check_mode
-
-- name: TLS | Copy the CSR to the CA host
-  ansible.builtin.copy:
-    content: "{{ (__server_tls_csr.content | default('')) | b64decode }}"
-    dest: "{{ __server_ca_directory }}/{{ inventory_hostname }}.csr"
-    owner: root
-    group: root
-    mode: "0600"
-  delegate_to: "{{ server_tls_ca_host }}"
-
-- name: TLS | Write the certificate extensions on the CA host
-  ansible.builtin.template:
-    src: cert.ext.j2
-    dest: "{{ __server_ca_directory }}/{{ inventory_hostname }}.ext"
-    owner: root
-    group: root
-    mode: "0600"
+- name: TLS | Copy the CSR and the certificate extensions to the CA host
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - path: "{{ __server_ca_directory }}/{{ inventory_hostname }}.csr"
+        content: "{{ __server_tls_csr.stdout | default('') }}\n"
+        mode: "0600"
+      - path: "{{ __server_ca_directory }}/{{ inventory_hostname }}.ext"
+        content: "{{ lookup('ansible.builtin.template', 'cert.ext.j2') }}"
+        mode: "0600"
   delegate_to: "{{ server_tls_ca_host }}"
 
 - name: TLS | Sign the certificate
@@ -71,18 +71,17 @@
   register: __server_tls_signed
   when: not ansible_check_mode
 
-- name: TLS | Install the certificate
-  ansible.builtin.copy:
-    content: "{{ (__server_tls_signed.content | default('')) | b64decode }}"
-    dest: "{{ __server_tls_directory }}/cert.pem"
-    owner: root
-    group: root
-    mode: "0644"
-
-- name: TLS | Record the signed extensions
-  ansible.builtin.template:
-    src: cert.ext.j2
-    dest: "{{ __server_tls_directory }}/cert.ext"
-    owner: root
-    group: root
-    mode: "0644"
+- name: TLS | Install the certificate, and record its extensions
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - "{{ __server_tls_key_entry }}"
+      - path: "{{ __server_tls_directory }}/cert.pem"
+        content: "{{ (__server_tls_signed.content | default('')) | b64decode }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - path: "{{ __server_tls_directory }}/cert.ext"
+        content: "{{ lookup('ansible.builtin.template', 'cert.ext.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"

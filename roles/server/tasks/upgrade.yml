@@ -30,7 +30,7 @@
         install_recommends: false
       when: ansible_facts.os_family == 'Debian' and not server_upgrade_tasks
 
-    # Ansible's module is not used; see packages.yml. dnf skips packages that are up to date.
+    # Ansible's module is not used; see packages_missing.yml. dnf skips packages that are up to date.
     - name: Upgrade | Upgrade the packages on the RHEL family
       ansible.builtin.command:
         argv: "{{ ['dnf', '--assumeyes', 'upgrade'] + lookup('lossless.mysql_ha.value', 'server_packages') }}"
@@ -40,6 +40,9 @@
     - name: Upgrade | Run the custom upgrade tasks
       ansible.builtin.include_tasks: "{{ server_upgrade_tasks }}"
       when: server_upgrade_tasks | length > 0
+
+    - name: Upgrade | Read the host again
+      ansible.builtin.include_tasks: host.yml
 
     - name: Upgrade | Detect the newly installed release
       ansible.builtin.include_tasks: installed.yml

@@ -11,6 +11,9 @@
       (mysql_ha_install_from is present). Set mysql_ha_upgrade_tasks to a task file that installs the new release.
     quiet: true
 
+- name: Upgrade | Read the host
+  ansible.builtin.include_tasks: host.yml
+
 - name: Upgrade | Detect the installed release
   ansible.builtin.include_tasks: installed.yml
 

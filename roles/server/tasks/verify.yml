@@ -1,6 +1,8 @@
 ---
+# A restart has read it again already.
 - name: Verify | Read the server status
   ansible.builtin.include_tasks: status.yml
+  when: __server_accounts_made | default({}) is changed
 
 - name: Verify | Check the required settings and plugins
   ansible.builtin.assert:

@@ -3,6 +3,9 @@ __server_directory: /etc/lossless-mysql-ha
 __server_tls_directory: /etc/lossless-mysql-ha/tls
 __server_tls_group: mysql
 __server_ca_directory: /etc/lossless-mysql-ha/ca
+__server_apparmor_profile: /etc/apparmor.d/usr.sbin.mysqld
+__server_dictionary: "{{ __server_datadir }}/mysql.ibd"
+__server_print_defaults: "{{ __server_host.commands.options }}"
 __server_draft: "{{ __server_config }}.draft"
 # Set binlog_format explicitly if my_print_defaults is missing or another option file sets it.
 __server_format_elsewhere: "{{ __server_print_defaults.rc != 0 or __server_print_defaults.stdout is search('(?m)^--binlog[-_]format') }}"
@@ -12,6 +15,12 @@ __server_is_included: "{{ __server_include_file != '' or '--create_admin_listene
 __server_installation_options: '--(basedir|plugin[-_]dir|lc[-_]messages[-_]dir|character[-_]sets[-_]dir)='
 __server_library: /usr/lib/lossless-mysql-ha
 __server_package: ansible_collections.lossless.mysql_ha.plugins.module_utils
+__server_run_module: [env, "PYTHONPATH={{ __server_library }}", "{{ server_python }}", -m]
+__server_status_command: >-
+  {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket,
+                            '--acknowledgement', server_acknowledgement] }}
+# A running server that this role has not configured yet.
+__server_is_adopted: "{{ not __server_host.paths[__server_config].exists and (__server_adopted.stdout | from_json).answers }}"
 __server_ca_is_down: "{{ server_tls_ca_host in groups.lossless_unreachable | default([]) }}"
 __server_rejoin_config: /etc/lossless-mysql-ha/rejoin.json
 __server_rejoin_unit: lossless-mysql-ha-rejoin
@@ -90,7 +99,10 @@ __server_tls_all_names: >-
   {{ ([inventory_hostname, ansible_facts.hostname, ansible_facts.fqdn, server_address, server_admin_address,
        'localhost', '127.0.0.1', '::1'] + (__server_tls_given_names | map('regex_replace', '/[0-9]+$', '')))
      | reject('equalto', '') | unique | sort }}
-__server_tls_checksums: "{{ __server_tls_files.files | map(attribute='checksum') | sort | join('\n') ~ '\n' }}"
+__server_tls_directory_entry: {path: "{{ __server_tls_directory }}", state: directory, owner: root, group: root, mode: "0755"}
+__server_tls_key_entry:
+  {path: "{{ __server_tls_directory }}/key.pem", state: permissions, owner: root, group: "{{ __server_tls_group }}", mode: "0640"}
+__server_tls_checksums: "{{ __server_tls_files.checksums.values() | sort | join('\n') ~ '\n' }}"
 __server_tls_san: >-
   {%- set found = [] -%}
   {%- for name in __server_tls_all_names -%}
@@ -98,7 +110,6 @@ __server_tls_san: >-
   {%- endfor -%}
   {{ found | join(',') }}
 
-# Contains no secrets, because a loop prints its items.
 __server_accounts: >-
   {%- set found = [
     {'user': server_admin_user, 'duty': 'admin'},

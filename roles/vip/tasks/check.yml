@@ -16,12 +16,19 @@
   vars:
     __vip_unclear: "{{ query('lossless.mysql_ha.unclear', 'vip') or __vip_conflicts }}"
 
+- name: Preflight | Look for the tools, the hook and an existing keeper
+  lossless.mysql_ha.mysql_host_info:
+    packages: "{{ lookup('lossless.mysql_ha.value', 'vip_packages') }}"
+    paths: "{{ [__vip_config] + __vip_hook[:1] }}"
+  register: __vip_host
+
 - name: Preflight | Install the tools that the checks use
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
   vars:
-    server_install: "{{ lookup('lossless.mysql_ha.value', 'vip_packages') }}"
+    server_install: "{{ __vip_host.missing_packages }}"
+  when: __vip_host.missing_packages | length > 0
 
 - name: Preflight | Check the write port and the health check port
   lossless.mysql_ha.mysql_port_check:
@@ -41,24 +48,16 @@
     msg: "No health checks on {{ inventory_hostname }}: {{ __vip_ports.msg }}"
   when: __vip_ports.code | default('') == 'port_in_use'
 
-- name: Preflight | Find the hook
-  ansible.builtin.stat:
-    path: "{{ __vip_hook[0] }}"
-    follow: true
-    get_checksum: false
-  register: __vip_hook_file
-  when: __vip_hook | length > 0 and not __vip_uses_dns_hook
-
 - name: Preflight | Check that the keeper can run the hook
   ansible.builtin.assert:
     that:
-      - __vip_hook_file.stat.isreg | default(false) and __vip_hook_file.stat.executable
+      - __vip_host.paths[__vip_hook[0]].executable
       - __vip_hook[0] is not match('/(root|home|tmp|var/tmp)/')
     fail_msg: >-
       The keeper of {{ inventory_hostname }} cannot run {{ __vip_hook[0] }} (vip_hook). Install it as an executable file
       outside /root, /home and /tmp, which the keeper's unit hides; for example in /usr/local/bin.
     quiet: true
-  when: __vip_hook_file is not skipped
+  when: __vip_hook | length > 0 and not __vip_uses_dns_hook
 
 # Refuses a VIP that lies in no subnet of the interface, and finds the interface.
 - name: Preflight | Probe for the current holders of the VIPs
@@ -66,6 +65,8 @@
     address: "{{ __vip_item }}"
     interface: "{{ vip_interface }}"
     state: probed
+    # Only the first installation needs the answers.
+    probe_wait: "{{ 0 if __vip_is_installed else omit }}"
   loop: "{{ [] if __vip_routed else __vip_addresses }}"
   loop_control:
     loop_var: __vip_item

@@ -9,6 +9,7 @@
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: library
+      when: not __vip_is_prepared | default(false)
 
     - name: Configure and start the service
       ansible.builtin.include_tasks: service.yml

@@ -1,12 +1,7 @@
 ---
 - name: Preflight | Check the ports, the VIPs and the hook
   ansible.builtin.include_tasks: check.yml
-
-- name: Preflight | Look for an existing keeper configuration
-  ansible.builtin.stat:
-    path: "{{ __vip_config }}"
-    get_checksum: false
-  register: __vip_there
+  when: not __vip_is_prepared | default(false)
 
 # First installation only: an installed keeper never takes a VIP from an unknown host, and with --limit the current
 # holder may not be in this play.
@@ -19,4 +14,4 @@
       MAC address, or change mysql_ha_vip_addresses. If it is a database host of this cluster, run the playbook on all
       of them together.
     quiet: true
-  when: not __vip_there.stat.exists
+  when: not __vip_is_installed

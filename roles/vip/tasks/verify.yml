@@ -5,8 +5,7 @@
   register: __vip_verified
   until: >-
     __vip_verified is success
-    and (__vip_verified.content | b64decode | from_json).started_at
-        >= (__vip_files.files | map(attribute='ctime') | max | float)
+    and (__vip_verified.content | b64decode | from_json).started_at >= __vip_service.last_change
     and ((__vip_verified.content | b64decode | from_json).reason_code != 'starting'
          or (__vip_verified.content | b64decode | from_json).trouble | length > 0)
     and not __vip_hook_runs

@@ -10,6 +10,7 @@ __vip_module: "{{ __vip_package }}.service"
 __vip_health_unit: lossless-mysql-ha-health
 __vip_dns_hook: /usr/local/bin/mysql-ha-update-dns
 
+__vip_is_installed: "{{ __vip_host.paths[__vip_config].exists }}"
 __vip_addresses: "{{ lookup('lossless.mysql_ha.value', 'vip_addresses') }}"
 __vip_routed: "{{ lookup('lossless.mysql_ha.value', 'vip_mode') == 'routed' }}"
 __vip_write_port: "{{ lookup('lossless.mysql_ha.value', 'vip_write_port') }}"
@@ -20,6 +21,13 @@ __vip_uses_dns_hook: "{{ __vip_hook[:1] == [__vip_dns_hook] }}"
 __vip_health_optional: "{{ not __vip_write_port and lookup('lossless.mysql_ha.value', 'vip_health_port') == 8008 }}"
 __vip_health_port: >-
   {{ 0 if __vip_ports.code | default('') == 'port_in_use' else lookup('lossless.mysql_ha.value', 'vip_health_port') }}
+
+# The keeper as service.yml found it. In check mode, systemd does not know a new unit.
+__vip_found: "{{ __vip_service.contents[__vip_status] | default('{}', true) | from_json }}"
+__vip_holding: "{{ __vip_found.holding | default(false) }}"
+__vip_outdated: "{{ __vip_found.started_at | default(0) | float < __vip_service.last_change }}"
+__vip_units_are_loaded: "{{ not (ansible_check_mode and __vip_written.changed_paths | select('search', '[.]service$') | list) }}"
+__vip_needs_start: "{{ __vip_units_are_loaded and (__vip_outdated or not __vip_service.units[__vip_unit].values() is all) }}"
 
 __vip_entries: >-
   {%- set entries = [] -%}

@@ -167,12 +167,14 @@ def test_manager_and_modules_share_the_failover_journal_directory(changes: dict[
 
 def test_failover_journal_directory_is_shared_before_the_manager_starts() -> None:
     tasks = yaml.safe_load((ROLE / "tasks/service.yml").read_text())
-    mine = [t for t in tasks if t.get("ansible.builtin.file", {}).get("path") == "{{ manager_journal_directory }}"]
-    made, fixed = (t["ansible.builtin.file"] for t in mine)
+    install, share = (t for t in tasks if "{{ manager_journal_directory }}" in str(t))
+    files = install["lossless.mysql_ha.mysql_host_files"]["files"]
+    (made,) = (entry for entry in files if entry["path"] == "{{ manager_journal_directory }}")
+    fixed = share["ansible.builtin.file"]
     assert (made["owner"], made["group"], made["mode"]) == ("root", "{{ __manager_user }}", "02770")
     assert fixed["recurse"] and fixed["follow"] is False and fixed["group"] == "{{ __manager_user }}"
     started = next(n for n, t in enumerate(tasks) if t.get("ansible.builtin.include_tasks") == "restart.yml")
-    assert tasks.index(mine[1]) < started
+    assert tasks.index(share) < started
 
 
 @pytest.mark.parametrize("family", ["debian", "redhat"])

@@ -56,31 +56,23 @@ def test_each_release_has_its_python_and_packages(release: str, python: str, pac
 
 def test_packages_are_installed_without_the_module_on_rhel_8() -> None:
     """Ansible 2.17 and later needs Python 3.8, but the dnf library on RHEL 8 exists only for 3.6."""
-    *_debian, by_module, asked, by_hand = tasks("server", "packages").values()
-    for release, there, expected in (
-        ("8", 1, [False, True, True]),
-        ("8", 0, [False, True, False]),
-        ("9", 0, [True, False, False]),
-        ("10", 0, [True, False, False]),
-    ):
-        known = given(release, __server_installed={"rc": there}, server_install=["a", "b"])
-        assert [applies(task, **known) for task in (by_module, asked, by_hand)] == expected, release
+    _debian, by_module, by_hand = tasks("server", "packages_missing").values()
+    for release, expected in (("8", [False, True]), ("9", [True, False]), ("10", [True, False])):
+        assert [applies(task, **given(release)) for task in (by_module, by_hand)] == expected, release
     argv = evaluated("server", by_hand["ansible.builtin.command"]["argv"], given("8", server_install=["a", "b"]))
     assert argv == ["dnf", "--assumeyes", "install", "a", "b"]
     # No role installs packages in another way.
     for path in (CHECKOUT / "roles").glob("*/tasks/*.yml"):
-        if path.name != "packages.yml":
+        if path.name != "packages_missing.yml":
             assert not re.search(r"ansible\.builtin\.(package|dnf|yum):", path.read_text()), path
 
 
-@pytest.mark.parametrize(
-    ("status", "output", "updated"),
-    [(0, "installed installed ", False), (1, "installed ", True), (0, "installed not-installed ", True)],
-)
-def test_the_package_index_is_updated_only_for_a_missing_package(status: int, output: str, updated: bool) -> None:
-    update = tasks("server", "packages")["Packages | Update the package index"]
-    assert applies(update, __server_dpkg={"rc": status, "stdout": output}) is updated
-    assert not applies(update, **given("9"))
+@pytest.mark.parametrize(("missing", "updated"), [([], False), (["a"], True)])
+def test_the_package_index_is_updated_only_for_a_missing_package(missing: list[str], updated: bool) -> None:
+    _look, install = tasks("server", "packages").values()
+    assert applies(install, __server_packages_found={"missing_packages": missing}) is updated
+    update = tasks("server", "packages_missing")["Packages | Update the package index"]
+    assert applies(update) and not applies(update, **given("9"))
 
 
 def test_percona_repositories_cover_its_dependencies() -> None:
@@ -105,7 +97,7 @@ def test_unmounted_data_directory_is_not_initialized() -> None:
 
 
 def test_tar_is_installed_before_the_library_is_unpacked() -> None:
-    install, *_later = tasks("server", "library").values()
+    install, *_later = tasks("server", "library_install").values()
     assert "tar" in install["vars"]["server_install"]
     assert applies(install, **given()) and not applies(install)
 

@@ -226,7 +226,8 @@ def test_option_file_is_validated_before_any_change() -> None:
 )
 def test_non_local_admin_address_is_refused(address: str, resolves_to: str, accepted: bool) -> None:
     check = next(sink for sink in sinks("server") if sink.where.endswith("the admin address is local: that"))
-    given = {"ansible_host": address, "__server_admin_resolved": {"stdout": f"{resolves_to} STREAM {address}"}}
+    host = {"commands": {"admin_address": {"stdout": f"{resolves_to} STREAM {address}"}}}
+    given = {"ansible_host": address, "__server_host": host}
     assert render_sink("server", check, given) is accepted
 
 
