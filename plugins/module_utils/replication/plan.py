@@ -749,6 +749,9 @@ class Planner:
                     f"{state.name} has a SOURCE_DELAY that is not in the inventory, and keeps it: set"
                     " mysql_ha_replication_delay for it, or remove the delay on the server"
                 )
+            wanted = self.desired.member(state.name)
+            if wanted and wanted.replication_delay and state.applier and not state.applier.delay:
+                yield f"{state.name} is not delayed yet. Wait until its rejoin is verified, then run again"
             if state.receiver and state.receiver.state != ON:
                 yield f"{state.name}: the receiver is {state.receiver.state}: {state.receiver.error or 'no error'}"
 

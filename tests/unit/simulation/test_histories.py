@@ -172,6 +172,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(64385, id="a failover is killed during a catch-up, and the donor crashes"),
         pytest.param(69165, id="a member with errant transactions restarts between two full checks"),
         pytest.param(75256, id="a crashed primary reaches only the primary of an earlier term"),
+        pytest.param(37325, id="site runs while a member that is to be delayed is unverified"),
     ],
 )
 def test_rare_history(seed: int) -> None:
