@@ -69,7 +69,7 @@
   become: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
     - name: Install the CA certificate
       ansible.builtin.include_role:
@@ -83,7 +83,7 @@
   vars_files: [vars/connection.yml]
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.replication
 
@@ -95,7 +95,7 @@
   any_errors_fatal: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
     - name: Write the account changes to the binlog
       ansible.builtin.include_role:
@@ -110,7 +110,7 @@
   any_errors_fatal: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.vip
       vars:
@@ -124,7 +124,7 @@
   any_errors_fatal: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.manager
       manager_forget_clusters: false
@@ -135,7 +135,7 @@
   become: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.haproxy
 
@@ -148,7 +148,7 @@
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
     # The cluster is deployed by now, so the planner only warns.
     - name: Warn of the losses that the layout does not survive

@@ -84,7 +84,7 @@ def _read(path: str) -> Optional[bytes]:
 
 def _describe(path: str) -> dict[str, bool]:
     try:
-        regular = stat.S_ISREG(os.stat(path).st_mode)
+        regular = stat.S_ISREG(os.stat(os.path.expanduser(path)).st_mode)
     except (FileNotFoundError, NotADirectoryError):
         return {"exists": False, "executable": False}
     return {"exists": True, "executable": regular and os.access(path, os.X_OK)}

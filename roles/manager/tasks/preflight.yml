@@ -20,7 +20,7 @@
   when: not manager_forget_clusters | bool
   block:
     - name: Preflight | List the monitored clusters
-      ansible.builtin.include_tasks: watched.yml
+      ansible.builtin.import_tasks: watched.yml
 
     - name: Preflight | Check that manager_clusters includes every monitored cluster
       ansible.builtin.assert:
@@ -32,12 +32,20 @@
           playbook lossless.mysql_ha.manager.
         quiet: true
 
+- name: Preflight | Look for the packages, the library and the CA certificate
+  lossless.mysql_ha.mysql_host_info:
+    packages: "{{ lookup('lossless.mysql_ha.value', 'manager_packages') }}"
+    library: "{{ __manager_library }}"
+    paths: ["{{ manager_ca_cert }}"]
+  register: __manager_host
+
 - name: Preflight | Install the packages
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
   vars:
-    server_install: "{{ lookup('lossless.mysql_ha.value', 'manager_packages') }}"
+    server_install: "{{ __manager_host.missing_packages }}"
+  when: __manager_host.missing_packages | length > 0
 
 - name: Preflight | Check the length of the token
   ansible.builtin.assert:

@@ -1,17 +1,12 @@
 ---
 # Restarts a running manager whose files changed. Variable: __manager_starts, whether to start one that is stopped.
-- name: Service | List the manager's program and configuration files
-  ansible.builtin.find:
-    paths:
-      - "{{ __manager_library }}"
-      - "{{ __manager_config | dirname }}"
-      - /etc/systemd/system
-    patterns:
-      - "*.py"
-      - "{{ __manager_config | basename }}"
-      - "{{ __manager_unit }}.service"
-      - backup-host.*.json
-    recurse: true
+- name: Service | Read when the manager's program and configuration files last changed
+  lossless.mysql_ha.mysql_host_info:
+    last_change:
+      - "{{ __manager_library }}/**/*.py"
+      - "{{ __manager_config }}"
+      - "{{ __manager_config | dirname }}/backup-host.*.json"
+      - /etc/systemd/system/{{ __manager_unit }}.service
   register: __manager_files
 
 # Never restart a manager during a failover. Status -1 means that the manager is not running.
@@ -35,6 +30,4 @@
   throttle: 1
   when: __manager_starts or __manager_said.status != -1
   vars:
-    __manager_outdated: >-
-      {{ (__manager_said.json.started_at | default(0) | float)
-         < (__manager_files.files | map(attribute='ctime') | max | float) }}
+    __manager_outdated: "{{ __manager_said.json.started_at | default(0) | float < __manager_files.last_change }}"

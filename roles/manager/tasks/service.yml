@@ -28,6 +28,18 @@
         owner: root
         group: root
         mode: "0755"
+      - {path: /usr/local/share/man/man1, state: any_directory, owner: root, group: root, mode: "0755"}
+      - path: /usr/local/share/man/man1/mysql-ha.1
+        content: "{{ lookup('ansible.builtin.file', 'share/man/man1/mysql-ha.1', rstrip=false) }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - {path: /usr/local/share/bash-completion/completions, state: any_directory, owner: root, group: root, mode: "0755"}
+      - path: /usr/local/share/bash-completion/completions/mysql-ha
+        content: "{{ lookup('ansible.builtin.file', 'share/bash-completion/completions/mysql-ha', rstrip=false) }}"
+        owner: root
+        group: root
+        mode: "0644"
       - path: /etc/systemd/system/{{ __manager_unit }}.service
         content: "{{ lookup('ansible.builtin.template', 'manager.service.j2') }}"
         owner: root
@@ -45,20 +57,11 @@
     group: "{{ __manager_user }}"
     mode: u+rwX,g+rwX,o-rwx
 
-- name: Service | Install the man page and the bash completion
-  ansible.builtin.copy:
-    src: share/
-    dest: /usr/local/share/
-    owner: root
-    group: root
-    mode: "0644"
-    directory_mode: "0755"
-
 - name: Service | Register the backup host
-  ansible.builtin.include_tasks: register_backup_host.yml
+  ansible.builtin.import_tasks: register_backup_host.yml
 
 - name: Service | Set the owner of the registrations
-  ansible.builtin.include_tasks: own_backup_hosts.yml
+  ansible.builtin.import_tasks: own_backup_hosts.yml
 
 - name: Service | Start or restart the manager
   ansible.builtin.include_tasks: restart.yml

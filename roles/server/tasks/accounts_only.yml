@@ -1,7 +1,7 @@
 ---
 # Entry point: creates the accounts without running the rest of the role, for example when a member is added.
 - name: Accounts | Load the variables
-  ansible.builtin.include_tasks: variables.yml
+  ansible.builtin.import_tasks: variables.yml
 
 - name: Accounts | Create the missing accounts
-  ansible.builtin.include_tasks: accounts.yml
+  ansible.builtin.import_tasks: accounts.yml

@@ -10,4 +10,4 @@
       when: __server_host.missing_packages | length > 0
 
 - name: Install | Detect the installed mysqld
-  ansible.builtin.include_tasks: installed.yml
+  ansible.builtin.import_tasks: installed.yml

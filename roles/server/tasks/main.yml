@@ -3,11 +3,11 @@
   tags: [mysql_ha_server]
   block:
     - name: Check the variables and the host
-      ansible.builtin.include_tasks: {file: preflight.yml, apply: {tags: [mysql_ha_accounts]}}
+      ansible.builtin.import_tasks: preflight.yml
       tags: [mysql_ha_accounts]
 
     - name: Install MySQL
-      ansible.builtin.include_tasks: {file: install.yml, apply: {tags: [mysql_ha_accounts]}}
+      ansible.builtin.import_tasks: install.yml
       tags: [mysql_ha_accounts]
 
     - name: Install the library of the services
@@ -26,19 +26,19 @@
       when: not server_is_new | bool
       block:
         - name: Adopt an existing server
-          ansible.builtin.include_tasks: adopt.yml
+          ansible.builtin.import_tasks: adopt.yml
 
         - name: Validate the new configuration
-          ansible.builtin.include_tasks: validate_config.yml
+          ansible.builtin.import_tasks: validate_config.yml
 
         - name: Install the certificates
-          ansible.builtin.include_tasks: tls.yml
+          ansible.builtin.import_tasks: tls.yml
 
         - name: Write the configuration
-          ansible.builtin.include_tasks: configure.yml
+          ansible.builtin.import_tasks: configure.yml
 
         - name: Start mysqld, or restart it if needed
-          ansible.builtin.include_tasks: service.yml
+          ansible.builtin.import_tasks: service.yml
 
         - name: Create the accounts
           ansible.builtin.include_tasks: {file: accounts.yml, apply: {tags: [mysql_ha_accounts]}}
@@ -47,4 +47,4 @@
           when: not server_awaits_clone | default(false)
 
         - name: Verify the deployment
-          ansible.builtin.include_tasks: verify.yml
+          ansible.builtin.import_tasks: verify.yml

@@ -1,6 +1,6 @@
 ---
 - name: Preflight | Load the variables
-  ansible.builtin.include_tasks: variables.yml
+  ansible.builtin.import_tasks: variables.yml
 
 - name: Preflight | Validate the variables
   ansible.builtin.assert:
@@ -39,7 +39,7 @@
     quiet: true
 
 - name: Preflight | Read the host
-  ansible.builtin.include_tasks: host.yml
+  ansible.builtin.import_tasks: host.yml
 
 # mysqld binds its admin port to one address. Behind NAT, or if /etc/hosts maps the host's name to 127.0.1.1, mysqld
 # would fail to start or be unreachable.

@@ -16,10 +16,10 @@
   when: not (__server_adopted.stdout | from_json).answers
 
 - name: Service | Read the server status
-  ansible.builtin.include_tasks: status.yml
+  ansible.builtin.import_tasks: status.yml
 
 - name: Service | Load new certificates
-  ansible.builtin.include_tasks: reload_tls.yml
+  ansible.builtin.import_tasks: reload_tls.yml
 
 # A restarted replica logs in to its source again, which fails if its account has expired since the last login.
 - name: Service | Update the accounts before restarting a replica

@@ -486,7 +486,7 @@ def test_every_role_validates_before_changing_anything(role: str) -> None:
     harmless = (
         "ansible.builtin.setup",
         "ansible.builtin.include_vars",
-        "'ansible.builtin.include_tasks': 'variables.yml'",
+        "_tasks': 'variables.yml'",
     )
     assert all(any(word in str(task) for word in harmless) for task in tasks[:asked])
     assert variable(role, f"query('{NAME}.unclear', '{role}')") == []
