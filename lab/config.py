@@ -61,6 +61,11 @@ class Config:
         return path_hash(self.checkout)
 
     @property
+    def packages_mysql(self) -> bool:
+        """Whether the hosts' Debian suite has MySQL packages. The stable releases have only MariaDB."""
+        return self.suite in ("sid", "unstable")
+
+    @property
     def db_names(self) -> list[str]:
         return [f"db{number}" for number in range(1, self.db_hosts + 1)]
 

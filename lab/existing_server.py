@@ -39,9 +39,13 @@ _CLIENT = """umask 077
 printf '[client]\\nuser=root\\npassword=%s\\n' '{password}' > ~root/.my.cnf
 """
 _SERVER = """set -e
-# Let the package initialize the data directory. MySQL 8.0 needs autocommit for that.
+# Initialize the data directory as the package does. MySQL 8.0 needs autocommit for that.
 printf '[mysqld]\\nautocommit = 1\\n' > /etc/mysql/mysql.conf.d/99-at-first.cnf
-DEBIAN_FRONTEND=noninteractive dpkg-reconfigure mysql-server || {{ tail -n 5 /var/log/mysql/error.log; exit 1; }}
+if dpkg -s mysql-server >/dev/null 2>&1; then
+  DEBIAN_FRONTEND=noninteractive dpkg-reconfigure mysql-server
+else
+  mysqld --initialize-insecure --user=mysql
+fi || {{ tail -n 5 /var/log/mysql/error.log; exit 1; }}
 rm /etc/mysql/mysql.conf.d/99-at-first.cnf
 systemctl start mysql
 mysql --no-defaults -uroot -S /run/mysqld/mysqld.sock -e "CREATE DATABASE shop;

@@ -125,6 +125,8 @@ def _start(api: docker.APIClient, run: str) -> bytes:
 
 def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresses, list[str]], None]) -> None:
     """Start every host. Running hosts are left alone, unless their SSH key is lost."""
+    if not (config.packages_mysql or config.mysqld):
+        raise LabError(f"Debian {config.suite} has no MySQL packages; set LAB_MYSQLD to a directory with bin/mysqld")
     if not config.ssh_key.exists() and containers(client, config):
         # The checkout was deleted and recreated at the same path without `make lab-down`.
         log_progress("found leftover hosts of this lab whose SSH key is gone: recreating them")

@@ -30,6 +30,12 @@ def tag(config: Config) -> str:
     return f"{REPOSITORY}:{digest.hexdigest()[:12]}"
 
 
+def packages_of(config: Config) -> list[str]:
+    """Return the image's packages. A stable release is minimal, so that the roles must install what they need."""
+    lists = ["packages.txt", *(["packages-sid.txt"] if config.packages_mysql else [])]
+    return [package for name in lists for package in (RECIPE / name).read_text().split()]
+
+
 def exists(client: DockerClient, name: str) -> bool:
     try:
         client.images.get(name)
@@ -61,7 +67,7 @@ def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
     source = config.mirror or mirror.of_this_machine()
     config.state.mkdir(parents=True, exist_ok=True)
     tar = config.state / "image.tar"
-    packages = ",".join((RECIPE / "packages.txt").read_text().split())
+    packages = ",".join(packages_of(config))
     options = ['APT::Install-Recommends "false"', 'Acquire::Check-Valid-Until "false"', *mirror.proxy_options()]
     log_progress(f"building the image: Debian {config.suite} with mmdebstrap (about a minute)")
     try:

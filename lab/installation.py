@@ -14,10 +14,38 @@ CURRENT, NEXT = "/opt/mysql", "/opt/mysql-next"
 HOME = "/usr/local/mysql"
 """A link to the installation in use, as the MySQL manual recommends for a binary tarball."""
 
+_WITHOUT_PACKAGE = """mkdir -p /etc/mysql/conf.d /etc/mysql/mysql.conf.d
+printf '!includedir /etc/mysql/%s/\\n' conf.d mysql.conf.d > /etc/mysql/my.cnf
+printf '[mysqld]\\nlog_error = /var/log/mysql/error.log\\n' > /etc/mysql/mysql.conf.d/05-log.cnf
+install -d -o mysql -g mysql -m 0750 /var/log/mysql /run/mysqld
+cat > /etc/systemd/system/mysql.service <<END
+[Unit]
+Description=MySQL Server
+After=network.target
+[Service]
+Type=notify
+User=mysql
+Group=mysql
+ExecStart=/usr/sbin/mysqld
+RuntimeDirectory=mysqld
+LimitNOFILE=10000
+# Lets mysqld restart itself after a clone.
+Restart=on-failure
+Environment=MYSQLD_PARENT_PID=1
+[Install]
+WantedBy=multi-user.target
+END
+systemctl daemon-reload"""
+"""The option files and the unit that an operator writes for a binary tarball."""
+
 _USE = f"""set -e
 [ ! -e {HOME} ] || exit 0
 ln -s {CURRENT} {HOME}
+if [ -e /usr/sbin/mysqld ]; then
 dpkg-divert --quiet --local --rename --add /usr/sbin/mysqld
+else
+{_WITHOUT_PACKAGE}
+fi
 ln -s {HOME}/bin/mysqld /usr/sbin/mysqld
 for program in {HOME}/bin/mysql* {HOME}/bin/my_print_defaults; do ln -sf "$program" /usr/local/bin/; done
 rm -f /usr/local/bin/mysqld
@@ -42,7 +70,7 @@ def binds(config: Config) -> list[str]:
 
 
 def use(target: Container, execute: Callable[[Container, list[str]], str]) -> None:
-    """Make the package's unit start this mysqld, and put its clients on the PATH. Idempotent."""
+    """Make the unit ``mysql`` start this mysqld, and put its clients on the PATH. Idempotent."""
     version = execute(target, ["sh", "-c", _USE])
     if version:
         log_progress(f"{target.name}: {version}")

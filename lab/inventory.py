@@ -61,6 +61,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "lab_subnet": str(where.v4),
                 "lab_ipv6": where.v6 is not None,
                 "lab_routed": where.routed,
+                "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
                 **({} if where.routed else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
             },

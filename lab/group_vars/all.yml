@@ -18,9 +18,6 @@ mysql_ha_router_password: "{{ lookup('ansible.builtin.password', mysql_ha_lab_se
 mysql_ha_replication_password: >-
   {{ lookup('ansible.builtin.password', mysql_ha_lab_secrets ~ '/replication', length=24, chars=['ascii_letters', 'digits']) }}+aA1
 
-# The lab image contains Debian sid's MySQL.
-mysql_ha_install_from: distribution
-
 # Several servers share one small machine.
 server_innodb_buffer_pool_size: 128M
 server_innodb_redo_log_capacity: 128M

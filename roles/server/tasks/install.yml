@@ -11,3 +11,15 @@
 
 - name: Install | Detect the installed mysqld
   ansible.builtin.import_tasks: installed.yml
+
+- name: Install | Check the version of PyMySQL
+  ansible.builtin.assert:
+    that: __server_pymysql.rc == 0 and __server_pymysql.stdout is version(__server_oldest_pymysql, '>=')
+    fail_msg: >-
+      {{ server_python }} on {{ inventory_hostname }} has {{ 'no PyMySQL' if __server_pymysql.rc else 'PyMySQL ' ~ __server_pymysql.stdout }},
+      but {{ __server_oldest_pymysql }} or later is required. Install it for that interpreter, or set server_python to
+      another one. MySQL was not changed.
+    quiet: true
+  vars:
+    __server_pymysql: "{{ __server_host.commands.pymysql }}"
+  when: not server_is_new | bool and not (ansible_check_mode and __server_host.missing_packages | length > 0)

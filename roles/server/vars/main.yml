@@ -40,15 +40,16 @@ __server_members: >-
   {%- endfor -%}
   {{ found }}
 
-# Distributions whose Python (3.9) and PyMySQL (1.0.2) are new enough, with the oldest major version.
+# Distributions whose Python is new enough (3.9), with the oldest major version.
 __server_supported:
-  Debian: 12
+  Debian: 11
   Ubuntu: 22
   RedHat: 8
   CentOS: 8
   Rocky: 8
   AlmaLinux: 8
   OracleLinux: 8
+__server_oldest_pymysql: "1.0.2"
 __server_mysqld_paths:
   - /usr/sbin/mysqld
   - /usr/libexec/mysqld
