@@ -8,6 +8,7 @@ directory). Prints seconds, bytes and this process's memory as JSON. Both varian
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import resource
@@ -18,11 +19,15 @@ import time
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.mydumper_release import (
+    SUPPORTED,
+    release_of,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find, option_file
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find, option_file, program_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.scratch_mysqld import RESTART, ScratchMysqld
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session, get_dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
 WITHIN = 3600.0
@@ -58,12 +63,20 @@ def clone(member: Member, login: Login, directory: str) -> None:
 
 
 def mydumper(member: Member, login: Login, directory: str) -> None:
+    release = release_of(program_of("mydumper", "").version)
+    if release is None:
+        raise SystemExit(f"this benchmark needs mydumper {SUPPORTED}")
+    with contextlib.closing(Session.connect(member.name, member.host, member.port, login, within=WITHIN)) as session:
+        server_version = get_dialect(session, within=WITHIN).version
     options = os.path.join(directory, "login.cnf")
     with open(os.open(options, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
-        file.write(option_file(login, member.host, member.port))
+        file.write(option_file(login, member.host, member.port, release.options))
     command = ["mydumper", f"--defaults-file={options}", f"--host={member.host}", f"--port={member.port}"]
     command += [f"--outputdir={directory}/dump", f"--threads={THREADS}", "--rows=1000000", "--ssl", f"--ca={login.ca}"]
-    command += ["--regex=^(?!(mysql|sys|information_schema|performance_schema)\\.)", "--no-locks"]
+    command += [
+        "--regex=^(?!(mysql|sys|information_schema|performance_schema)\\.)",
+        *release.arguments_for(server_version),
+    ]
     subprocess.run(command, check=True, stdin=subprocess.DEVNULL, timeout=WITHIN)
 
 

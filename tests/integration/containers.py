@@ -7,6 +7,9 @@ import functools
 import subprocess
 from pathlib import Path
 
+from lab import config
+from lab.image import tag
+
 WITHOUT_SYNC = ("--security-opt", f"seccomp={Path(__file__).with_name('without_sync.json')}")
 """Options of ``docker run`` with which fsync returns at once.
 
@@ -24,5 +27,4 @@ def docker(*arguments: str, given: str | None = None, check: bool = True) -> str
 @functools.cache
 def image() -> str:
     """Return the name of the lab's image, or "" if there is none."""
-    found = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
-    return found[0] if found else ""
+    return docker("images", tag(config.load()), "--format", "{{.Repository}}:{{.Tag}}", check=False)

@@ -16,12 +16,6 @@ from ..server.session import Login
 _PR_SET_PDEATHSIG = 1
 _STANDARD_PATH = "/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin:/bin:/sbin"
 _VERSION_WITHIN = 20.0
-_DUMP_SESSION_SETTINGS = (
-    f"SET sql_mode = 0, sql_quote_show_create = 1, max_execution_time = 0, sql_select_limit = {(1 << 64) - 1}"
-)
-"""Otherwise mydumper would inherit the server's global settings and could write a dump that cannot be loaded."""
-_TRADITIONAL_EXPLAIN = "/*!80032 , explain_format = TRADITIONAL */"
-"""mydumper splits a table by EXPLAIN's row estimate, which it cannot read from the tree format (default in 9.7)."""
 
 
 class Found(NamedTuple):
@@ -86,8 +80,11 @@ def die_with_parent() -> None:
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
-def option_file(login: Login, host: str, port: int) -> str:
-    """Return an option file for the MySQL clients and for mydumper, which has its own section."""
+def option_file(login: Login, host: str, port: int, groups: str = "") -> str:
+    """Return an option file for the MySQL clients.
+
+    :param groups: more groups, in which ``{login}`` stands for the user, password, host and port.
+    """
 
     def value(text: str) -> str:
         for character, escaped in (("\\", "\\\\"), ('"', '\\"'), ("\n", "\\n"), ("\r", "\\r"), ("\t", "\\t")):
@@ -98,5 +95,4 @@ def option_file(login: Login, host: str, port: int) -> str:
     tls = [f"ssl-ca={value(login.ca)}"] if login.ca else []
     tls += [f"ssl-cert={value(login.cert)}", f"ssl-key={value(login.key)}"] if login.cert else []
     ours = ["[mysqldump]", f"ssl-mode={'VERIFY_IDENTITY' if login.ca else 'REQUIRED'}"]
-    dumping = f"init-command={_DUMP_SESSION_SETTINGS} {_TRADITIONAL_EXPLAIN}"
-    return "\n".join(["[client]", *lines, *tls, *ours, "[mydumper]", *lines, dumping, ""])
+    return "\n".join(["[client]", *lines, *tls, *ours, groups.replace("{login}", "\n".join([*lines, ""]))])

@@ -3,11 +3,13 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import os
 import subprocess
 import tempfile
-from typing import IO, Iterable, Iterator, Sequence, Union
+import threading
+from typing import IO, Iterable, Iterator, Optional, Sequence, Union
 
 from ..backup.programs import die_with_parent, environment, find
 from ..errors import HaError
@@ -96,14 +98,44 @@ def feed(command: Sequence[str], pieces: Iterable[bytes] = (), *, may_fail: bool
     :raises HaError: ``restore_program_failed``; any error raised by ``pieces``.
     """
     with running(command, subprocess.PIPE) as client:
-        stdin = client.process.stdin
-        if stdin is None:
-            raise AssertionError("stdin was opened as a pipe")
-        # A broken pipe means that the program has exited; its stderr gives the cause.
-        with contextlib.suppress(BrokenPipeError):
-            stdin.writelines(pieces)
-            stdin.close()
-        client.process.wait()
+        _write_and_wait(client, pieces)
         if not may_fail:
             client.check()
         return client.stderr_lines()
+
+
+def feed_in_parallel(command: Sequence[str], scripts: Iterable[Iterable[bytes]], programs: int) -> None:
+    """Run several copies of a program, each of which takes the next script. All are killed when one fails.
+
+    :raises HaError: as ``feed``.
+    """
+    remaining, lock = iter(scripts), threading.Lock()
+
+    def next_script() -> Optional[Iterable[bytes]]:
+        with lock:
+            return next(remaining, None)
+
+    def work(client: Client) -> None:
+        _write_and_wait(client, (piece for script in iter(next_script, None) for piece in script))
+        client.check()
+
+    with contextlib.ExitStack() as stack:
+        started = [stack.enter_context(running(command, subprocess.PIPE)) for _each in range(programs)]
+        with concurrent.futures.ThreadPoolExecutor(programs) as pool:
+            try:
+                for each in concurrent.futures.as_completed([pool.submit(work, client) for client in started]):
+                    each.result()
+            finally:
+                for client in started:
+                    client.process.kill()
+
+
+def _write_and_wait(client: Client, pieces: Iterable[bytes]) -> None:
+    stdin = client.process.stdin
+    if stdin is None:
+        raise AssertionError("stdin was opened as a pipe")
+    # A broken pipe means that the program has exited; its stderr gives the cause.
+    with contextlib.suppress(BrokenPipeError):
+        stdin.writelines(pieces)
+        stdin.close()
+    client.process.wait()

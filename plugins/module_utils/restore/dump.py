@@ -6,9 +6,8 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
-import shutil
 import subprocess
-from typing import Callable, Collection, Iterable, Mapping, NamedTuple, Optional, Sequence
+from typing import Callable, Collection, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from ..backup import definitions
 from ..backup.definitions import SCHEMA, TABLE, TRIGGER, Definition
@@ -21,12 +20,11 @@ from ..backup.programs import find
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
 from ..server.executed import executed
-from ..server.session import Session, StatementFailed
+from ..server.session import Session, StatementFailed, identifier
 from . import clients, early_dump
 from .backup_files import BackupFiles, plain_name
 
-_VIEW, _SCHEMA = "-schema-view.sql", "-schema-create.sql"
-_METADATA = f"{DUMP}/metadata"
+_VIEW, _SCHEMA, _TABLE = "-schema-view.sql", "-schema-create.sql", "-schema.sql"
 _TABLE_SCAN_TIMEOUT = 86_400.0
 """Timeout in seconds for a statement that reads a whole table."""
 _LONGEST_WAIT = 31_536_000
@@ -49,13 +47,12 @@ class LoadResult(NamedTuple):
 
 
 def load(
-    full: Manifest, backup: BackupFiles, only: Sequence[File], server: ScratchMysqld, work_dir: str, *, within: float
+    full: Manifest, backup: BackupFiles, only: Sequence[File], server: ScratchMysqld, *, within: float
 ) -> LoadResult:
     """Load a dump with its stored programs, accounts and GTID set.
 
     :param only: the files of selected tables; empty to load everything.
     :param server: started without grant tables, because views need their definers and grants need their tables.
-    :param work_dir: a directory that does not exist yet, for the files that myloader reads.
     :raises HaError: ``restore_program_failed``, ``copy_incomplete``.
     """
     named = {plain_name(file.path): file for file in only or full.files}
@@ -67,7 +64,7 @@ def load(
     with contextlib.closing(server.session(start_within=within)) as session:
         # The session is idle while the rows load.
         session.execute("SET SESSION wait_timeout = %s", (_LONGEST_WAIT,), within=within)
-        notes = _Loader(full, backup, named, selected, server, session, work_dir, within).load()
+        notes = _Loader(full, backup, named, selected, server, session, within).load()
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(backup.threads))
         sessions = [stack.enter_context(each) for each in opened]
@@ -100,7 +97,6 @@ class _Loader:
     selected: Optional[Collection[tuple[str, str]]]
     server: ScratchMysqld
     session: Session
-    work_dir: str
     within: float
 
     def load(self) -> list[str]:
@@ -113,7 +109,7 @@ class _Loader:
         if self.full.method == MYSQLDUMP:
             self._execute(f"{DUMP}.sql")
         else:
-            self._myloader([name for name in self.named if name.startswith(f"{DUMP}/")])
+            self._load_files()
             if self.selected is None:
                 self._execute(PROGRAMS)
             else:
@@ -126,25 +122,23 @@ class _Loader:
 
     def _load_early_dump(self) -> list[str]:
         by_fallback: set[str] = set()
+
+        def corrected(name: str) -> list[bytes]:
+            stored = b"".join(self.backup.pieces(self.named[name]))
+            text = early_dump.corrected_table(stored)
+            if text is None:
+                by_fallback.add(name[len(DUMP) + 1 : -len(_TABLE)])
+            return [text or stored]
+
         if self.full.method == MYSQLDUMP:
             self._execute(f"{DUMP}.sql")
         else:
-            files = [name for name in self.named if name.startswith(f"{DUMP}/")]
-            if self.selected is None:
-                # myloader creates only the schemas that have tables.
-                schemas = [self.named[name] for name in files if name.endswith(_SCHEMA)]
-                self._feed(piece for file in schemas for piece in self.backup.pieces(file))
-            self._myloader(
-                [name for name in files if not name.endswith(_VIEW)],
-                lambda directory: by_fallback.update(early_dump.correct_table_files(directory)),
-            )
+            self._load_files(corrected)
             script, taken_at = self._read(PROGRAMS) or b"", self.full.started_at
             programs = early_dump.programs(script, taken_at, self.session, within=self.within)
             self._feed(dump_definitions.programs_script(self._select(programs)))
             # Views come last because they may call stored functions.
-            views = [name for name in files if name.endswith(_VIEW)]
-            if views:
-                self._myloader([_METADATA, *views])
+            self._feed(piece for name in self._files(_VIEW) for piece in self._script(name))
         return early_dump.warnings(self._loaded(), by_fallback, by_mysqldump=self.full.method == MYSQLDUMP)
 
     def _select(self, found: Iterable[Definition]) -> list[Definition]:
@@ -176,17 +170,32 @@ class _Loader:
         self.backup.on_progress("loading the dump")
         clients.feed(clients.mysql_command(self.server.socket), pieces)
 
-    def _myloader(self, names: Sequence[str], correct: Callable[[str], None] = lambda _directory: None) -> None:
-        directory = os.path.join(self.work_dir, DUMP)
-        self.backup.unpack([self.named[name] for name in names], self.work_dir)
-        correct(directory)
-        self.backup.on_progress("loading the dump")
-        options = os.path.join(self.work_dir, "myloader.cnf")
-        with open(options, "w", encoding="utf-8") as file:
-            file.write("[client]\nhost=localhost\n[myloader]\nhost=localhost\n")
-        login = [f"--defaults-file={options}", "--host=localhost", f"--socket={self.server.socket}", "--user=root"]
-        clients.feed([find("myloader"), *login, f"--threads={self.backup.threads}", f"--directory={directory}"])
-        shutil.rmtree(self.work_dir)
+    def _files(self, suffix: str) -> list[str]:
+        return sorted(name for name in self.named if name.startswith(f"{DUMP}/") and name.endswith(suffix))
+
+    def _script(self, name: str, pieces: Optional[Iterable[bytes]] = None) -> Iterator[bytes]:
+        """Yield a file of mydumper in a session with known settings. A table's file is named after its schema."""
+        yield dump_definitions.HEAD
+        if not name.endswith(_SCHEMA):
+            yield f"USE {identifier(name[len(DUMP) + 1 :].partition('.')[0])};\n".encode()
+        yield from self.backup.pieces(self.named[name]) if pieces is None else pieces
+        yield b"\n"
+
+    def _load_files(self, table_file: Callable[[str], Optional[Iterable[bytes]]] = lambda _name: None) -> None:
+        """Load the schemas, tables and rows of mydumper with the mysql client.
+
+        Unlike myloader, it loads the files of every release of mydumper.
+
+        :param table_file: returns what to load instead of a CREATE TABLE file, if anything.
+        """
+        schemas, tables = self._files(_SCHEMA), self._files(_TABLE)
+        rows = set(self._files(".sql")) - {*schemas, *tables, *self._files(_VIEW)}
+        self._feed(piece for name in schemas for piece in self._script(name))
+        # Concurrent CREATE TABLE statements that are linked by foreign keys can deadlock.
+        self._feed(piece for name in tables for piece in self._script(name, table_file(name)))
+        largest_first = sorted(rows, key=lambda name: (-self.named[name].size, name))
+        mysql = clients.mysql_command(self.server.socket)
+        clients.feed_in_parallel(mysql, map(self._script, largest_first), self.backup.threads)
 
 
 def _load_time_zones(mysql: Sequence[str]) -> None:

@@ -7,9 +7,8 @@ of a known loss is named in a warning.
 
 from __future__ import annotations
 
-import os
 import re
-from typing import Collection, Iterable, Iterator
+from typing import Collection, Iterable, Iterator, Optional
 
 from ..backup import definition_text as text
 from ..backup.definitions import PROCEDURE, TABLE, VIEW, Definition, exact_program
@@ -17,7 +16,6 @@ from ..backup.full.dump_definitions import HEAD
 from ..server.session import Session
 
 _BINARY = b"/*!40101 SET NAMES binary*/;\n"
-_TABLE_FILE = "-schema.sql"
 _PROGRAM = re.compile(
     rb"^SET NAMES utf8mb4;;\nUSE (?P<schema>`(?:[^`]|``)*`);;\n"
     rb"SET character_set_client = '(?P<charset>\w+)', collation_connection = '(?P<collation>\w+)';;\n"
@@ -28,27 +26,15 @@ _BEYOND_UTF8MB3 = ("utf8mb4", "utf16", "utf32", "gb18030")
 _FLOAT_DIGITS = 6
 
 
-def correct_table_files(directory: str) -> set[str]:
-    """Correct the unpacked CREATE TABLE files of a mydumper backup.
+def corrected_table(stored: bytes) -> Optional[bytes]:
+    """Correct a CREATE TABLE file of a mydumper backup. Pure.
 
-    mydumper labels their UTF-8 text as binary, so the server would take it for the character set of each column. It
-    also omits the time zone of TIMESTAMP defaults.
+    mydumper labels its UTF-8 text as binary, so the server would take it for the character set of each column. It also
+    omits the time zone of TIMESTAMP defaults.
 
-    :returns: as ``schema.table``, the tables that the fallback dump wrote, which lost characters in expressions.
+    :returns: None for a file that the fallback dump wrote, which lost characters in expressions.
     """
-    by_fallback = set()
-    for name in os.listdir(directory):
-        if not name.endswith(_TABLE_FILE):
-            continue
-        with open(os.path.join(directory, name), "r+b") as file:
-            stored = file.read()
-            if stored.startswith(_BINARY):
-                file.seek(0)
-                file.write(HEAD + text.as_utf8(stored[len(_BINARY) :]))
-                file.truncate()
-            else:
-                by_fallback.add(name[: -len(_TABLE_FILE)])
-    return by_fallback
+    return HEAD + text.as_utf8(stored[len(_BINARY) :]) if stored.startswith(_BINARY) else None
 
 
 def programs(script: bytes, taken_at: float, session: Session, *, within: float) -> Iterator[Definition]:

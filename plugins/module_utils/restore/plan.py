@@ -20,13 +20,12 @@ from .backup_choice import by_preference, failed_verification, reaching_furthest
 from .target import Before, Moment, Newest, Target, Through
 from .timeline_choice import choose_timeline
 
-LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: "myloader", MYSQLDUMP: "mysql"}
-"""The program, besides mysqld, that loads a backup of each method."""
 _CLIENT = "mysql"
-"""Loads the accounts and stored programs that mydumper does not write."""
+LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: _CLIENT, MYSQLDUMP: _CLIENT}
+"""The program, besides mysqld, that loads a backup of each method."""
 RELAY_LOGS, MYSQLBINLOG = "relay_logs", "mysqlbinlog"
 """The methods of replaying the archived binlogs."""
-PROGRAMS = (_CLIENT, "myloader", MYSQLBINLOG)
+PROGRAMS = (_CLIENT, MYSQLBINLOG)
 """The programs that a restore may need, besides mysqld."""
 SPARE = 1.1
 REDO = 1 << 30
@@ -37,8 +36,8 @@ _LAST_SERIES = frozenset({(8, 4), (9, 7)})
 
 def missing_programs(method: str, programs: Collection[str]) -> tuple[str, ...]:
     """Return the programs needed to load a backup of this method that are not in ``programs``."""
-    needed = dict.fromkeys((LOADERS[method], _CLIENT)) if LOADERS[method] else ()
-    return tuple(name for name in needed if name not in programs)
+    loader = LOADERS[method]
+    return (loader,) if loader and loader not in programs else ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -300,8 +299,8 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
         )
     received = contents.status.position if contents.status else 0
     logs = sum(received if passage.entry is None else passage.entry.size for passage in files)
-    # A dump's size excludes indexes, and myloader's input files stay on disk until the load ends.
-    data = max(full.data_size, full.source_size) + (full.data_size if full.method == MYDUMPER else 0)
+    # A dump's size excludes indexes.
+    data = max(full.data_size, full.source_size)
     needed = int((data + logs) * SPARE) + REDO
     if host.free < needed:
         yield Reason(

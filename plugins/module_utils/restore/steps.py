@@ -288,7 +288,7 @@ class RestoreJob:
         server.session(start_within=start).close()
         if physical:
             return dump.LoadResult()
-        return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
+        return dump.load(full, self._backup, only, server, within=start)
 
     def _replay(
         self, server: ScratchMysqld, relay: RelayLogs, at_backup: xa.PreparedAtBackup, *, partial: bool

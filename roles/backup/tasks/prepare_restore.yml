@@ -38,7 +38,7 @@
         cmd: |
           PATH=$PATH:/usr/sbin
           has() { for name; do command -v "$name" >/dev/null || return; done; }
-          has mysqld mysql {{ 'myloader' if 'mydumper' in __backup_used else '' }} && id {{ __backup_user }} >/dev/null &&
+          has mysqld mysql && id {{ __backup_user }} >/dev/null &&
             test -d {{ backup_directory | quote }} && echo programs
           has rclone && echo rclone
           id {{ __backup_copier }} >/dev/null && echo uploader

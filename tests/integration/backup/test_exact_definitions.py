@@ -7,6 +7,7 @@ The copy is always restored by the image's mysqld, so with LAB_MYSQLD an older v
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -31,7 +32,7 @@ COPY = "/srv/restored/copy"
 
 def lend_mydumper(container: str) -> None:
     """Copy this machine's mydumper with its libraries into the container, where its package would remove mysqld."""
-    programs = [str(shutil.which(name)) for name in ("mydumper", "myloader")]
+    programs = [os.path.realpath(str(shutil.which("mydumper")))]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout
     libraries = sorted(set(re.findall(r"(/\S+) \(0x", linked)))
     loader = next(each for each in libraries if "/ld-" in each)
@@ -43,7 +44,9 @@ def lend_mydumper(container: str) -> None:
     path = ":".join(sorted({f"/opt/lent{Path(each).parent}" for each in libraries}))
     for program in programs:
         script = f'#!/bin/sh\nexec /opt/lent{loader} --library-path {path} /opt/lent{program} "$@"\n'
-        scratch.docker("exec", "-i", container, "sh", "-c", f"cat >{program}; chmod +x {program}", given=script)
+        scratch.docker(
+            "exec", "-i", container, "sh", "-c", "cat >/usr/bin/mydumper; chmod +x /usr/bin/mydumper", given=script
+        )
 
 
 @pytest.fixture(scope="module")

@@ -73,12 +73,10 @@ def test_recorded_definitions_are_read_back_exactly():
         dump_definitions.parse(b"{}")
 
 
-def test_table_file_of_an_early_mydumper_backup_is_loaded_as_utf8(tmp_path):
-    path = tmp_path / "l1.t-schema.sql"
-    path.write_bytes(b"/*!40101 SET NAMES binary*/;\n" + RIGHT.statement + b";\n")
-    (tmp_path / "l1.u-schema.sql").write_bytes(dump_definitions.HEAD)
-    assert early_dump.correct_table_files(str(tmp_path)) == {"l1.u"}
-    assert path.read_bytes() == dump_definitions.HEAD + RIGHT.statement + b";\n"
+def test_table_file_of_an_early_mydumper_backup_is_loaded_as_utf8():
+    stored = b"/*!40101 SET NAMES binary*/;\n" + RIGHT.statement + b";\n"
+    assert early_dump.corrected_table(stored) == dump_definitions.HEAD + RIGHT.statement + b";\n"
+    assert early_dump.corrected_table(dump_definitions.HEAD) is None
 
 
 def test_programs_of_an_early_dump_are_converted_to_their_character_set():

@@ -27,6 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump
     MydumperRowCounter,
     MysqldumpRowCounter,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.mydumper_release import release_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.physical import parse_binlog_info
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.snapshot import open_together
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import (
@@ -38,6 +39,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Throttle
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, StatementFailed
 from hypothesis import given
 from hypothesis import strategies as st
@@ -121,7 +123,7 @@ def dumped(
     """Run a backup with this script in place of mydumper."""
 
     def take(_job: Any, program: Any, way: Any) -> Any:
-        way.prepare(SimpleNamespace(query=lambda *_sql, within: []))
+        way.prepare(SimpleNamespace(query=lambda *_sql, within: [], dialect=Dialect((8, 4, 2))))
         program.start()
         lock = SimpleNamespace(still_held=lambda: None, is_tool_active=lambda *_who: next(is_tool_active))
         try:
@@ -137,6 +139,7 @@ def dumped(
         login=Login("b"),
         source=SimpleNamespace(host="db1", port=1),
         program=str(program),
+        program_version="0.10.0",
         directory=str(program.parent),
         throttle=Throttle(data, threads=2),
         readers=1,
@@ -269,7 +272,7 @@ def test_symlinked_mysqld_is_resolved(tmp_path: Path) -> None:
 
 
 def test_option_file_escapes_login() -> None:
-    text = option_file(Login("b", 'p"w\\#\n', ca="/ca.pem"), "10.0.0.1", 33062)
+    text = option_file(Login("b", 'p"w\\#\n', ca="/ca.pem"), "10.0.0.1", 33062, release_of("0.10.0").options)
     assert 'password="p\\"w\\\\#\\n"\n' in text and 'ssl-mode="VERIFY_IDENTITY"' not in text
     assert "ssl-mode=VERIFY_IDENTITY" in text and text.count("[mydumper]") == 1
     assert "explain_format = TRADITIONAL" in text.partition("[mydumper]")[2], "or no table is split into chunks"

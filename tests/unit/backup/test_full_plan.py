@@ -171,6 +171,7 @@ AGAINST: list[tuple[World, str]] = [
     (World().host(program=Program("mysqld", error="Operation not permitted")), "backup_program_unfit"),
     (World("mysqldump").host(program=Program("mysqldump", "8.0.46")), "backup_program_unfit"),
     (World("mysqldump").host(program=Program("mysqldump", "10.11.14-MariaDB")), "backup_program_unfit"),
+    (World("mydumper").host(program=Program("mydumper", "0.21.3-2")), "backup_program_unfit"),
     (World("xtrabackup").host(source=uuid(2)).ask(source="db3"), "not_on_donors_host"),
     (World().ask(source="db9"), "unknown_member"),
     (World().gone("db3").ask(source="db3"), "member_does_not_answer"),

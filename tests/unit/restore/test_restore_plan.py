@@ -27,7 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target i
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.world import World, schedule
 
-HERE = HostFacts("8.4.2", frozenset({"mysql", "myloader"}), 1 << 40)
+HERE = HostFacts("8.4.2", frozenset({"mysql"}), 1 << 40)
 
 
 @pytest.fixture(scope="module")

@@ -63,7 +63,7 @@ def test_schedule_keys_override_role_defaults() -> None:
 @pytest.mark.parametrize(
     ("system", "source", "expected"),
     [
-        # The server core package has no service. The mysql client loads what myloader does not.
+        # The server core package has no service. The mysql client loads every dump.
         (("Debian", "Debian", "n/a"), "distribution", ["mysql-server-core", "mydumper", "mysql-client"]),
         (("Debian", "Ubuntu", "24.04"), "distribution", ["mysql-server-core-8.0", "mydumper", "mysql-client"]),
         (

@@ -51,6 +51,7 @@ class BackupJob:
     timeouts: Timeouts
     data: int
     report_progress: Callable[[str], None]
+    program_version: str = ""
 
 
 @dataclasses.dataclass(frozen=True)

@@ -67,8 +67,8 @@ def _listed(definitions: Sequence[Definition]) -> str:
     return ", ".join(f"{each.schema}.{each.name}" for each in definitions[:_SHOWN]) + more
 
 
-def myloader_files(definitions: Iterable[Definition]) -> Iterator[tuple[str, bytes]]:
-    """Yield the name and the text of myloader's file for each schema and table.
+def schema_files(definitions: Iterable[Definition]) -> Iterator[tuple[str, bytes]]:
+    """Yield the name and the text of the file for each schema and table, as mydumper 0.10 names them.
 
     :raises HaError: ``copy_incomplete``.
     """

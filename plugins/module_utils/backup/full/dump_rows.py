@@ -90,22 +90,25 @@ class MysqldumpRowCounter:
 
 
 class MydumperRowCounter:
-    """Row counter for mydumper files, fed in chunks, possibly one thread per file. Each row starts a line."""
+    """Row counter for mydumper files, fed in chunks, possibly one thread per file.
+
+    In 0.10 each row starts a line and is followed by a separator. In later releases it follows one and ends the line.
+    """
 
     def __init__(self) -> None:
-        self._files: dict[str, tuple[int, bool]] = {}
-        """By file: the rows so far, and whether the last chunk ended a line."""
+        self._files: dict[str, tuple[int, bytes]] = {}
+        """By file: the rows so far, and the last byte."""
 
     def feed(self, name: str, chunk: bytes) -> None:
-        rows, at_line = self._files.get(name, (0, True))
-        rows += chunk.count(b"\n(") + (at_line and chunk.startswith(b"("))
-        self._files[name] = rows, chunk.endswith(b"\n")
+        rows, last = self._files.get(name, (0, b"\n"))
+        rows += chunk.count(b"\n(") + chunk.count(b")\n") + (last + chunk[:1] in (b"\n(", b")\n"))
+        self._files[name] = rows, chunk[-1:] or last
 
     @property
     def rows(self) -> Counter[tuple[str, str]]:
         """Return the counts by schema and table, taken from the file names: ``schema.table.00000.sql``."""
         rows: Counter[tuple[str, str]] = Counter()
-        for name, (number, _at_line) in self._files.items():
+        for name, (number, _last) in self._files.items():
             found = _DATA.fullmatch(name)
             if found and not _NO_ROWS.fullmatch(name):
                 rows[found["schema"], found["table"]] += number

@@ -2,7 +2,8 @@
 """Dump, in mydumper's file format, the rows of the tables that mydumper 0.10 would silently corrupt.
 
 It omits invisible columns and columns with an expression default (including CURRENT_TIMESTAMP), and keeps only six
-digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too.
+digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too, and those
+whose files a later release would not name after them.
 """
 
 from __future__ import annotations

@@ -18,13 +18,13 @@ from ... import durable_file
 from ...errors import HaError
 from ...fault_points import reach
 from ...gtid import GtidSet
-from ...server.session import Session
+from ...server.session import Session, get_dialect
 from ...units import format_size
 from .. import definitions
 from ..definitions import SYSTEM, Definition
 from ..file_codec import Writer, name_suffixes
 from ..manifest import File, Table
-from . import dump_accounts_and_programs, dump_definitions, fallback_dump, finalize, table_checksums
+from . import dump_accounts_and_programs, dump_definitions, fallback_dump, finalize, mydumper_release, table_checksums
 from .backup_job import BackupJob, BackupResult
 from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
 from .snapshot import BackupLock, Snapshot, backup_lock, open_together, release_lock
@@ -257,8 +257,6 @@ def pause(seconds: float) -> None:
 
 # --- mydumper --------------------------------------------------------------------------------------------------------
 _SYSTEM = f"^(?!({'|'.join(SYSTEM)})\\.)"
-_DUMPING = r"Thread \d+:? dumping"
-"""Logged for the first object that mydumper writes. It writes nothing until all its threads have their snapshot."""
 
 
 def mydumper(job: BackupJob) -> BackupResult:
@@ -266,10 +264,13 @@ def mydumper(job: BackupJob) -> BackupResult:
 
     :raises HaError: as ``mysqldump``.
     """
+    release = mydumper_release.release_of(job.program_version)
+    if release is None:
+        raise AssertionError("the plan refuses other releases")
     threads = job.throttle.threads or job.readers
     dump = os.path.join(job.directory, DUMP)
 
-    tls = ["--ssl", f"--ca={job.login.ca}"] if job.login.ca else ["--ssl"]
+    tls = [release.verify_identity, f"--ca={job.login.ca}"] if job.login.ca else ["--ssl"]
     tls += [f"--cert={job.login.cert}", f"--key={job.login.key}"] if job.login.cert else []
     arguments = [
         f"--host={job.source.host}",
@@ -279,12 +280,10 @@ def mydumper(job: BackupJob) -> BackupResult:
         f"--rows={fallback_dump.ROWS}",
         f"--regex={_SYSTEM}",
         "--no-schemas",
-        # Our own sessions hold the locks.
-        "--no-locks",
         "--verbose=3",
         *tls,
     ]
-    program = ToolProcess(job, arguments, threads, begun=_DUMPING)
+    program = ToolProcess(job, arguments, threads, begun=release.begun, groups=release.options)
     within, started = job.timeouts.statement, time.monotonic()
     fallback_tables: set[tuple[str, str]] = set()
 
@@ -292,14 +291,15 @@ def mydumper(job: BackupJob) -> BackupResult:
         _check_schema_names(table_checksums.schemas(session, within=within))
         _check_partitions(session, within)
         os.mkdir(dump, 0o700)
-        fallback_tables.update(
-            table_checksums.tables_with_columns(session, fallback_dump.COLUMNS_LOST_BY_MYDUMPER, within=within)
-        )
+        lost = fallback_dump.COLUMNS_LOST_BY_MYDUMPER if release.omits_columns else fallback_dump.FLOAT_COLUMNS
+        fallback_tables.update(table_checksums.tables_with_columns(session, lost, within=within))
         fallback_tables.update(
             fallback_dump.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy)
         )
+        names = table_checksums.table_names(session, within=within)
+        fallback_tables.update(name for name in names if not release.keeps_name(*name))
         omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in fallback_tables))
-        program.add(f"--omit-from-file={omitted}")
+        program.add(f"--omit-from-file={omitted}", *release.arguments_for(get_dialect(session, within=within).version))
 
     def bytes_written() -> int:
         return sum(entry.stat().st_size for entry in os.scandir(dump) if entry.name.endswith(".sql"))
@@ -315,7 +315,7 @@ def mydumper(job: BackupJob) -> BackupResult:
             )
 
     def follow(_gtids: GtidSet, defined: Sequence[Definition], lock: BackupLock) -> None:
-        for name, text in dump_definitions.myloader_files(defined):
+        for name, text in dump_definitions.schema_files(defined):
             _write(job, os.path.join(DUMP, name), text)
         _write(job, dump_accounts_and_programs.PROGRAMS, b"".join(dump_definitions.programs_script(defined)))
         checked_at = active_at = time.monotonic()
@@ -342,6 +342,8 @@ def mydumper(job: BackupJob) -> BackupResult:
         program.wait_for_success()
 
     snapshot, tables, inexact = _take(job, program, _DumpSteps(prepare, follow, on_table))
+    for name, numbered in mydumper_release.numbered_sub_parts(os.listdir(dump), fallback_tables).items():
+        os.rename(os.path.join(dump, name), os.path.join(dump, numbered))
     rows = MydumperRowCounter()
     files, data = finalize.finalize_files(
         job.directory,

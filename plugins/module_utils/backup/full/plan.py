@@ -17,6 +17,7 @@ from ...server.state import ON, Observation, ServerState
 from ...topology.diagnose import errant, primary_of_record
 from ...units import format_size
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP
+from . import mydumper_release
 
 MYSQLPUMP = "mysqlpump"
 """Always refused."""
@@ -251,6 +252,13 @@ class _Checks:
                 "backup_program_unfit",
                 f"{program.path} is from MariaDB ({program.version})",
                 f"Install MySQL's, or set program to its path. {_INSTALL_HINT[method]}",
+                **evidence,
+            )
+        elif method == MYDUMPER and mydumper_release.release_of(program.version) is None:
+            yield _reason(
+                "backup_program_unfit",
+                f"{program.path} is mydumper {program.version}; supported are {mydumper_release.SUPPORTED}",
+                "Install the current release of mydumper, or set program to its path.",
                 **evidence,
             )
         elif method == CLONE and (

@@ -150,6 +150,7 @@ def _execute(
                 timeouts=request.timeouts,
                 data=backup_plan.data,
                 report_progress=report_progress,
+                program_version=backup_plan.program.version,
             )
         )
         disabled_events = _disabled_events(members)

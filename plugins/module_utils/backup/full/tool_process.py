@@ -25,15 +25,23 @@ class ToolProcess:
     """A backup tool's process, with a private option file for its login."""
 
     def __init__(
-        self, job: BackupJob, arguments: Sequence[str], snapshots: int, *, out: Optional[int] = None, begun: str = ""
+        self,
+        job: BackupJob,
+        arguments: Sequence[str],
+        snapshots: int,
+        *,
+        out: Optional[int] = None,
+        begun: str = "",
+        groups: str = "",
     ) -> None:
         """Prepare the command without starting it.
 
         :param out: its stdout, as for ``subprocess``; None sends it to the log.
         :param begun: a regular expression that matches its log once all its sessions are connected.
+        :param groups: see ``option_file``.
         """
         self._temp_dir = tempfile.mkdtemp(prefix="mysql-backup-")
-        options = self.file("login.cnf", option_file(job.login, job.source.host, job.source.port))
+        options = self.file("login.cnf", option_file(job.login, job.source.host, job.source.port, groups))
         self._log_path = os.path.join(self._temp_dir, "said")
         self.snapshots = snapshots
         self._begun = re.compile(begun)
