@@ -1,6 +1,6 @@
 ---
 # A restart has read it again already.
-- name: Verify | Read the server status
+- name: Verify | Read the server status # noqa: no-handler - the checks below need it
   ansible.builtin.include_tasks: status.yml
   when: __server_accounts_made | default({}) is changed
 

@@ -226,7 +226,7 @@ def test_rewound_server_that_committed_errant_gtids_is_not_verified(scene: Any) 
     scene.own = dataclasses.replace(scene.own, executed=gtids("1:1-101"))
     assert scene.service.run() == 0
     assert scene.log == ["lock", ("db2", "to_be_cloned", str(gtids("1:101"))), "release"]
-    assert scene.lines[-1].endswith("archived in /archive")
+    assert "archived in /archive. Clone this server: ansible-playbook" in scene.lines[-1]
 
 
 def test_errant_transactions_are_archived_and_block_replication(scene: Any) -> None:
