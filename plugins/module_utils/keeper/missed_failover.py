@@ -17,7 +17,7 @@ from ..errors import HaError
 from ..server import schema
 from ..server.pool import in_parallel
 from ..server.session import Session
-from ..server.state import ON, Member, TermRow
+from ..server.state import OFF, ON, Member, TermRow
 from .heartbeat import Clock, LocalState, Open, Worker
 from .replica import QUERY_TIMEOUT, RECONNECT_GRACE, Sample, read_sample
 from .restart import systemctl
@@ -41,7 +41,10 @@ def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optio
     if local.applier != ON:
         return None
     was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
-    return newest if was_registered and newest.primary_uuid not in (local.source_uuid, local.server_uuid) else None
+    # A catch-up before the promotion may have left it with the new primary as its source, and its receiver stopped.
+    is_registered = any(member.server_uuid == local.server_uuid for member in newest.acknowledgers)
+    follows = local.source_uuid == newest.primary_uuid and (is_registered or local.receiver != OFF)
+    return newest if was_registered and not follows and newest.primary_uuid != local.server_uuid else None
 
 
 def _read_term(session: Session) -> Optional[TermRow]:
