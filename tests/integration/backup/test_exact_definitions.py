@@ -34,7 +34,7 @@ def lend_mydumper(container: str) -> None:
     """Copy this machine's mydumper with its libraries into the container, where its package would remove mysqld."""
     programs = [os.path.realpath(str(shutil.which("mydumper")))]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout
-    libraries = sorted(set(re.findall(r"(/\S+) \(0x", linked)))
+    libraries = sorted({os.path.normpath(path) for path in re.findall(r"(/\S+) \(0x", linked)})
     loader = next(each for each in libraries if "/ld-" in each)
     plugins = [str(each) for each in Path("/usr/lib").glob("*/libmariadb3/plugin")]
     for root, files in (("/opt/lent", programs + libraries), ("/", plugins)):

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Dump, in mydumper's file format, the rows of the tables that mydumper 0.10 would silently corrupt.
+"""Dump, in mydumper's file format, the rows of the tables that mydumper would silently corrupt.
 
-It omits invisible columns and columns with an expression default (including CURRENT_TIMESTAMP), and keeps only six
-digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too, and those
-whose files a later release would not name after them.
+It omits invisible columns and keeps only six digits of a FLOAT; 0.10 also omits columns with an expression default
+(including CURRENT_TIMESTAMP). Tables that it would never finish splitting into chunks are dumped here too, and those
+whose files it would not name after them.
 """
 
 from __future__ import annotations
@@ -16,9 +16,10 @@ from ...rows import literals
 from ...server.session import Session, identifier
 from . import table_checksums
 from .dump_definitions import HEAD
+from .mydumper_release import Release
 
 FLOAT_COLUMNS = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
-COLUMNS_LOST_BY_MYDUMPER = f"({FLOAT_COLUMNS}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
+COLUMNS_LOST_BY_MYDUMPER = f"({FLOAT_COLUMNS}) OR LOCATE('INVISIBLE', EXTRA)"
 """SQL conditions on columns, for ``tables_with_columns``."""
 ROWS = 1_000_000
 """Approximate number of rows per file."""
@@ -29,6 +30,11 @@ _CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `ta
     WHERE s.SEQ_IN_INDEX = 1 AND c.DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')
     AND (s.INDEX_NAME = 'PRIMARY' OR (s.TABLE_SCHEMA, s.TABLE_NAME) NOT IN (SELECT TABLE_SCHEMA, TABLE_NAME
         FROM information_schema.TABLE_CONSTRAINTS WHERE CONSTRAINT_TYPE = 'PRIMARY KEY'))"""
+
+
+def lost_columns(release: Release) -> str:
+    """Return the SQL condition on the columns that this release of mydumper does not dump exactly."""
+    return COLUMNS_LOST_BY_MYDUMPER + (" OR LOCATE('DEFAULT_GENERATED', EXTRA)" if release.omits_defaults else "")
 
 
 def tables_with_overflowing_keys(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:

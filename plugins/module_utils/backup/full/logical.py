@@ -291,7 +291,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         _check_schema_names(table_checksums.schemas(session, within=within))
         _check_partitions(session, within)
         os.mkdir(dump, 0o700)
-        lost = fallback_dump.COLUMNS_LOST_BY_MYDUMPER if release.omits_columns else fallback_dump.FLOAT_COLUMNS
+        lost = fallback_dump.lost_columns(release)
         fallback_tables.update(table_checksums.tables_with_columns(session, lost, within=within))
         fallback_tables.update(
             fallback_dump.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy)

@@ -27,7 +27,7 @@ class Release:
         cannot read a row estimate from the tree format (the default in 9.7), and would split no table.
     :param begun: matches its log once it no longer needs commits to be blocked.
     :param verify_identity: the argument that makes it verify the server, if ``--ssl`` with a CA does not.
-    :param omits_columns: it omits invisible columns, and those with an expression default.
+    :param omits_defaults: it omits columns with an expression default.
     :param renames: it names the files of a table or schema with an unusual name ``mydumper_N``.
     """
 
@@ -35,7 +35,7 @@ class Release:
     options: str
     begun: str
     verify_identity: str = "--ssl"
-    omits_columns: bool = True
+    omits_defaults: bool = True
     renames: bool = False
 
     def arguments_for(self, server_version: Sequence[int]) -> list[str]:
@@ -62,7 +62,7 @@ _CURRENT = Release(
     # It fails if the binlog position moves before this message.
     "Backup will be consistent",
     "--ssl-mode=VERIFY_IDENTITY",
-    omits_columns=False,
+    omits_defaults=False,
     renames=True,
 )
 
