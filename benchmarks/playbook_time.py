@@ -6,7 +6,6 @@ Each sample deploys three database hosts and a control host with a manager, on n
 from __future__ import annotations
 
 import shutil
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,13 +13,13 @@ from typing import NamedTuple
 
 from benchmarks.figures import Series
 from benchmarks.result import Result
+from harness import released
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Watch
 from harness.paths import RESULTS
 from harness.playbooks import Playbooks
 from harness.second_cluster import SecondCluster
-from lab.config import CHECKOUT
 
 NAME = "playbook_time"
 BASELINE = "1e4ae68"
@@ -32,16 +31,6 @@ class Sample(NamedTuple):
 
     first: float
     unchanged: float
-
-
-def _export_baseline(collections: Path) -> Path:
-    tree = collections / "ansible_collections" / "lossless" / "mysql_ha"
-    tree.mkdir(parents=True)
-    exported = subprocess.run(["git", "-C", str(CHECKOUT), "archive", BASELINE], capture_output=True, check=False)
-    if exported.returncode:
-        raise HarnessError(f"{NAME} needs a Git clone with the commit {BASELINE}: {exported.stderr.decode().strip()}")
-    subprocess.run(["tar", "-x", "-C", str(tree)], input=exported.stdout, check=True)
-    return collections
 
 
 def _deploy_twice(cluster: Cluster, directory: Path, collections: Path | None) -> Sample:
@@ -61,7 +50,8 @@ def _deploy_twice(cluster: Cluster, directory: Path, collections: Path | None) -
 def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
     directory, began = RESULTS / NAME, time.time()
     shutil.rmtree(directory, ignore_errors=True)
-    releases = {"baseline": _export_baseline(directory / "collections"), "current": None}
+    released.export(BASELINE, directory / "collections")
+    releases = {"baseline": directory / "collections", "current": None}
     samples: dict[str, list[Sample]] = {release: [] for release in releases}
     conditions = []
     for number in range(runs):
