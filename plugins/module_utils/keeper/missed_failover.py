@@ -26,11 +26,13 @@ UNIT = "lossless-mysql-ha-rejoin.service"
 POLL_EVERY = 2.0
 
 
-def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optional[TermRow]:
-    """Return the newest of the peers' membership records, if it shows a failover that left this server behind. Pure.
+def _was_left_running(local: Sample) -> bool:
+    """Return whether it is a replica that no operator has stopped. An interrupted promotion removes its source."""
+    return local.applier == ON or (not local.source_uuid and local.primary_uuid != local.server_uuid)
 
-    A stopped applier means that an operator has stopped replication.
-    """
+
+def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optional[TermRow]:
+    """Return the newest of the peers' membership records, if it shows a failover that left this server behind. Pure."""
     newest = max(others, key=lambda row: (row.term, row.revision), default=None)
     if newest is None or newest.term <= own.term or not local.read_only:
         return None
@@ -38,7 +40,7 @@ def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optio
         # A switchover keeps its old primary registered, and re-points it itself.
         kept = {newest.primary_uuid, *(member.server_uuid for member in newest.acknowledgers)}
         return None if local.offline or local.server_uuid in kept else newest
-    if local.applier != ON:
+    if not _was_left_running(local):
         return None
     was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
     # A catch-up before the promotion may have left it with the new primary as its source, and its receiver stopped.
@@ -88,7 +90,7 @@ class MissedFailover(Worker):
             self._writable_at = now
         # The service has already run on a primary that has restarted since.
         closed_primary = local.read_only and now - self._writable_at < local.uptime
-        if now - self._heartbeat_seen_at < RECONNECT_GRACE or not (local.applier == ON or closed_primary):
+        if now - self._heartbeat_seen_at < RECONNECT_GRACE or not (_was_left_running(local) or closed_primary):
             return
         own = _read_term(self.session())
         if own is None:
