@@ -25,6 +25,9 @@ bugfixes:
   - >-
     A crashed primary that could reach only the primary of an earlier term truncated its own committed transactions from
     its binlog. The rewind is now refused (``surplus_of_a_later_term``).
+  - A failover that a power failure interrupted is completed even if its first resumption was refused.
+  - A replica that was cut off during a catch-up or during its own promotion rejoins by itself.
+  - A rewound server that needs purged binlogs is reported as to be cloned, and ``site`` warns if it cannot delay a replica yet.
   - A switchover that waited for the cluster lock used an outdated membership record.
   - A failover leaves out one errant or diverged replica if the others suffice, and queries a reachable old primary if no heartbeat is fresh.
   - The keeper fences a server whose interrupted promotion was overtaken by another.

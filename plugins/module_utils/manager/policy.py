@@ -132,7 +132,8 @@ class Pause:
 class Situation:
     """The policy's other inputs. ``attempts``: oldest first. ``unwritable``: why history writes fail, or empty.
 
-    ``busy``: the limit of concurrent recoveries is reached. ``term``: the current term.
+    ``busy``: the limit of concurrent recoveries is reached. ``term``: the current term. ``healthy_at``: when the
+    primary was last seen committing, in epoch seconds.
     """
 
     attempts: Sequence[Attempt] = ()
@@ -141,6 +142,7 @@ class Situation:
     busy: bool = False
     unwritable: str = ""
     term: int = 0
+    healthy_at: float = 0.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -280,6 +282,9 @@ def _failover_unfinished(verdict: Verdict, situation: Situation) -> bool:
     if verdict.verdict != verdicts.DEGRADED or not verdict.closed:
         return False
     last = next((a for a in reversed(situation.attempts) if a.trigger == AUTOMATIC), None)
+    if last is not None and last.outcome != FAILED:
+        # An attempt that was refused has not undone the one before, unless the primary has committed since.
+        last = _last_automatic([a for a in situation.attempts if a.ended_at >= situation.healthy_at])
     ours = last is not None and last.outcome == FAILED and _same_incident(last, verdict, situation)
     return ours or verdict.turned
 

@@ -346,6 +346,7 @@ class Manager:
             busy=len(self._running) >= self._config.recoveries_at_once,
             unwritable="" if writable else self._history.unwritable,
             term=watched.term.term if watched.term else 0,
+            healthy_at=cluster.good_at or 0.0,
         )
 
     def _act(self, cluster: _Cluster, act: Act, watched: ClusterState, found: Verdict, now: float) -> None:

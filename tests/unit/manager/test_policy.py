@@ -93,6 +93,12 @@ def test_unfinished_failover_is_completed(closed: bool, turned: bool, attempts: 
     assert decide(found, RULES, held, NOW).action == (NONE if action == NONE else HELD)
 
 
+@pytest.mark.parametrize(("healthy_at", "action"), [(NOW - 3000, policy.ACTING), (NOW - 1500, NONE)])
+def test_failed_failover_is_completed_after_a_refusal_unless_the_primary_has_committed(healthy_at, action) -> None:
+    situation = Situation([attempt(FAILED, 2000), attempt(policy.REFUSED, 1000)], term=2, healthy_at=healthy_at)
+    assert decide(seen(verdict.DEGRADED, closed=True), RULES, situation, NOW).action == action
+
+
 WEEKLY = Window("night", 22 * 3600.0, 2 * 3600.0, (4,))
 HOLDS: dict[str, tuple[Rules, dict[str, Any], str]] = {
     "paused": (RULES, {"pause": Pause("ann", "upgrade", NOW - 5)}, "paused by ann"),
