@@ -170,10 +170,14 @@ class RejoinService:
         gap = primary.purged - state.received
         if extra.gtids and not self._handle_errant(state, found, extra):
             return ""
-        if gap:
-            self._log(f"cannot replicate: {primary.name} has purged the binlogs with {gap}. {self._clone_hint}")
-        else:
+        if not gap:
             return self._start_replication(state, found)
+        why = f"{primary.name} has purged the binlogs with {gap}"
+        pending = self._pending(state)
+        if pending is not None:
+            # The comparison after its rewind can never run.
+            self._announce(build_row(pending, TO_BE_CLONED, why), primary)
+        self._log(f"cannot replicate: {why}. {self._clone_hint}")
         return ""
 
     def _return_to_successor(self, state: ServerState, found: Replica) -> bool:

@@ -175,6 +175,8 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(37325, id="site runs while a member that is to be delayed is unverified"),
         pytest.param(44050, id="a replica is cut off between two catch-ups, with the later primary as its source"),
         pytest.param(44873, id="an elected replica is cut off after its source was removed"),
+        pytest.param(94396, id="a promotion is interrupted by a power failure, and its first resumption is refused"),
+        pytest.param(479, id="a rewound server needs binlogs that the cloned primary lacks"),
     ],
 )
 def test_rare_history(seed: int) -> None:
