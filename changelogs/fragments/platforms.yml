@@ -3,6 +3,7 @@ minor_changes:
   - The method ``mydumper`` works with release 1.0.1 and later, besides 0.10. Other releases are refused by name.
   - A mydumper backup is loaded with the ``mysql`` client, without unpacking it first. It stays restorable after mydumper is upgraded or removed.
   - The lab runs Debian 11, 12 and 13 (``LAB_SUITE``). The role ``server`` accepts Debian 11 with PyMySQL 1.0.2 or later.
+  - On Debian and Ubuntu, ``site`` and ``innodb_cluster`` install PyMySQL on the control hosts, and a drill installs it on the application host.
 bugfixes:
   - On the RHEL family, scheduled clone backups and restore verification could not start mysqld, which has a file capability.
   - A backup program that cannot be run is reported with the cause, instead of as ``versions_differ``.

@@ -8,6 +8,14 @@
     password: "{{ drill_password }}"
     login_unix_socket: "{{ drill_socket }}"
 
+- name: Install PyMySQL on the application host
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: pymysql
+    apply:
+      delegate_to: "{{ drill_app_host }}"
+      become: true
+
 - name: Stop the programs of an earlier drill
   ansible.builtin.include_tasks: stop.yml
 

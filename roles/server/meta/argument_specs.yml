@@ -489,6 +489,12 @@ argument_specs:
       - Installs the collection's C(module_utils) where the services on this host import them. For the collection's
         own roles.
     options: {}
+  pymysql:
+    short_description: Install PyMySQL on a host that connects to the servers
+    description:
+      - Installs PyMySQL for the system's Python on Debian and Ubuntu, if it is missing. Does nothing on other systems.
+    options: {}
+
   packages:
     short_description: Install packages
     description:
