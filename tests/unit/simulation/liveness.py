@@ -140,6 +140,8 @@ class Liveness:
                 yield f"ack on {control.name}", lambda: None
         for name in re.findall(r"mysql_ha_returning=(db\d)", text):
             yield f"rejoin {name}", functools.partial(operator.rejoin, name)
+        for name in operator.unknown_delays:
+            yield f"remove the delay of {name}", functools.partial(operator.remove_delay, name)
         if operator.unfinished:
             yield "repeat the unfinished run", operator.unfinished
         if "lossless.mysql_ha.site" in text or not operator.deployed or operator.warned:

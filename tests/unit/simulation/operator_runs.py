@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintena
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import run as rejoin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member as member_operations
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.repoint import DEFAULT_CA
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.repoint import DEFAULT_CA, set_delay
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
@@ -32,7 +32,8 @@ class Operator:
     """``members`` and ``k`` are the inventory; ``deployed``: ``site`` has succeeded since it last changed.
 
     ``warned``: the last ``site`` said that it left something undone. ``error``: how the last run failed.
-    ``unfinished``: repeats a switchover or member operation that was killed or failed.
+    ``unfinished``: repeats a switchover or member operation that was killed or failed. ``unknown_delays``: the
+    replicas whose delay the last ``site`` left to the operator.
     """
 
     def __init__(self, deployment: Deployment) -> None:
@@ -43,6 +44,7 @@ class Operator:
         self.k = deployment.scenario.k
         self.deployed = True
         self.warned = False
+        self.unknown_delays: list[str] = []
         self.process: Process | None = None
         self.error: HaError | None = None
         self.unfinished: Callable[[], None] | None = None
@@ -107,6 +109,7 @@ class Operator:
                 self._world.accounts.add(hosts[member.name].server.account)
             report = converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER)
             self.warned = any("then run again" in line or "is unreachable" in line for line in report.warnings)
+            self.unknown_delays = [line.split()[0] for line in report.warnings if "remove the delay on the" in line]
             for control in self._deployment.controls.values():
                 control.configure(dataclasses.replace(control.cluster, members=desired.members))
             self.deployed = (desired.members, desired.k) == (self.members, self.k)
@@ -129,6 +132,13 @@ class Operator:
             Connection(self._world, name, name, 1.0).execute("STOP REPLICA", within=1.0)
 
         self._start(f"STOP REPLICA on {name}", run)
+
+    def remove_delay(self, name: str) -> None:
+        def run() -> None:
+            set_delay(Connection(self._world, name, name, 1.0), 0, within=1.0)
+            self.unknown_delays.remove(name)
+
+        self._start(f"remove the delay of {name}", run)
 
     def rejoin(self, name: str, given_up: str = "") -> None:
         def run() -> None:

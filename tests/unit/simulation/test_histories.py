@@ -177,6 +177,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(44873, id="an elected replica is cut off after its source was removed"),
         pytest.param(94396, id="a promotion is interrupted by a power failure, and its first resumption is refused"),
         pytest.param(479, id="a rewound server needs binlogs that the cloned primary lacks"),
+        pytest.param(47455, id="site is killed after it has set a delay, and the inventory is reverted"),
     ],
 )
 def test_rare_history(seed: int) -> None:
