@@ -61,11 +61,11 @@ class Deployed:
     def _end(self) -> str:
         ends = time.monotonic() + _WITHIN
         while time.monotonic() < ends:
-            state, result = self._hosts.run(
-                HOST, "systemctl", "show", "--value", "-P", "ActiveState", "-P", "Result", self._unit
-            ).split()
-            if state in ("inactive", "failed"):
-                return result
+            # The order of the properties differs between releases of systemd.
+            shown = self._hosts.run(HOST, "systemctl", "show", "--property=ActiveState,Result", self._unit)
+            unit = dict(line.split("=", 1) for line in shown.splitlines())
+            if unit["ActiveState"] in ("inactive", "failed"):
+                return unit["Result"]
             time.sleep(0.2)
         raise HarnessError(f"{self._unit} did not finish in time")
 
