@@ -12,4 +12,5 @@ bugfixes:
   - With Oracle's and Percona's packages for Debian and Ubuntu, a host without its data disk no longer initializes an empty server.
   - The role ``router`` extends the AppArmor profile of Oracle's package for Ubuntu.
   - The bandwidth limit of the method ``xtrabackup`` was ten times too high.
+  - On RHEL 8, whose systemd lacks the option ``-P``, the keeper did not restart a fenced primary.
   - AWX jobs used the inventory of the project's last manual update.

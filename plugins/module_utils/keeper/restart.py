@@ -51,7 +51,7 @@ class Restart:
             self._demoted_record, self._since, self._done = row, now, False
         if self._done or not self._unit or now - self._since < AFTER:
             return
-        before_start = self._run(("show", "-P", "ExecStartPre", self._unit))
+        before_start = self._run(("show", "--property=ExecStartPre", "--value", self._unit))
         if before_start is None or _GATE not in before_start:
             self._done = before_start is not None
             return

@@ -41,7 +41,7 @@ def test_mysqld_is_restarted_once_for_each_demotion() -> None:
         assert systemd.asked == []
         for seconds in (AFTER, AFTER + 2, AFTER + 100):
             restart.fenced(row, begin + seconds)
-        assert systemd.asked == [("show", "-P", "ExecStartPre", "mysql"), RESTARTED]
+        assert systemd.asked == [("show", "--property=ExecStartPre", "--value", "mysql"), RESTARTED]
     assert len(logged) == 2 and "restarting mysql" in logged[0]
 
 
@@ -69,4 +69,4 @@ def test_failed_systemctl_is_retried(busy: int) -> None:
 
 def test_systemctl_returns_none_without_systemd(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/nowhere")
-    assert systemctl(("show", "-P", "ExecStartPre", "mysql")) is None
+    assert systemctl(("show", "--property=ExecStartPre", "--value", "mysql")) is None
