@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import errno
 import grp
 import os
 import pwd
@@ -18,6 +19,7 @@ from . import programs
 
 FILE, DIRECTORY, ANY_DIRECTORY, PERMISSIONS = "file", "directory", "any_directory", "permissions"
 UNIT_DIRECTORY = "/etc/systemd/system/"
+_SELINUX = "security.selinux"
 _UNCHANGED = -1
 """The user or group ID that ``chown`` leaves as it is."""
 
@@ -198,10 +200,20 @@ def _write(entry: Entry, wanted: _Permissions) -> None:
 
 
 def _copy_selinux_context(old: str, new: str) -> None:
-    """A new file has the context of its directory."""
-    if hasattr(os, "getxattr"):
-        with contextlib.suppress(OSError):
-            os.setxattr(new, "security.selinux", os.getxattr(old, "security.selinux"))
+    """Keep the context of the file that is replaced. A new file has that of its directory."""
+    context = _selinux_context(old)
+    if context is not None and context != _selinux_context(new):
+        os.setxattr(new, _SELINUX, context)
+
+
+def _selinux_context(path: str) -> Optional[bytes]:
+    """Return None if there is no such file, or no SELinux. A report is also written on a controller with macOS."""
+    try:
+        return os.getxattr(path, _SELINUX) if hasattr(os, "getxattr") else None
+    except OSError as error:
+        if error.errno not in (errno.ENOENT, errno.ENODATA, errno.ENOTSUP):
+            raise
+        return None
 
 
 def _validate(entry: Entry, temporary: str) -> None:

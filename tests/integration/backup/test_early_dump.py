@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 
 import pytest
 import scratch
@@ -19,9 +18,7 @@ from harness import released
 pytestmark = pytest.mark.long
 
 
-def test_it_is_restored_without_myloader(pitr_cluster: Cluster) -> None:  # noqa: F811
-    if not shutil.which("mydumper"):
-        pytest.skip("mydumper is not installed on this machine")
+def test_mydumper_backup_of_1e4ae68_is_restored_without_myloader(pitr_cluster: Cluster) -> None:  # noqa: F811
     lend_mydumper(pitr_cluster.host)
     if "mydumper 0.10" not in scratch.docker("exec", pitr_cluster.host, "mydumper", "--version"):
         pytest.skip("that release works only with mydumper 0.10")

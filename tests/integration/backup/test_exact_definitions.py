@@ -23,7 +23,7 @@ from module_runner import ROOT, Call, play
 from odd_definitions import BEHAVIOUR, ODD, OTHER_CLIENTS
 
 # pylint: disable-next=unused-import
-from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401
+from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, install_mydumper, pitr_cluster, streamed  # noqa: F401
 from waiting import eventually
 
 pytestmark = pytest.mark.long
@@ -32,6 +32,7 @@ COPY = "/srv/restored/copy"
 
 def lend_mydumper(container: str) -> None:
     """Copy this machine's mydumper with its libraries into the container, where its package would remove mysqld."""
+    install_mydumper()
     programs = [os.path.realpath(str(shutil.which("mydumper")))]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout
     libraries = sorted({os.path.normpath(path) for path in re.findall(r"(/\S+) \(0x", linked)})
@@ -51,8 +52,6 @@ def lend_mydumper(container: str) -> None:
 
 @pytest.fixture(scope="module")
 def odd(pitr_cluster: Cluster) -> Cluster:  # noqa: F811
-    if not shutil.which("mydumper"):
-        pytest.skip("mydumper is not installed on this machine")
     lend_mydumper(pitr_cluster.host)
     # A replica's applier can fail on non-ASCII names from a latin1 client, so these exist only in dumps of s1.
     pitr_cluster.s1.sql(*ODD, "SET sql_log_bin = 0", *OTHER_CLIENTS)

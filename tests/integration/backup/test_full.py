@@ -240,14 +240,18 @@ def test_backup_lock_blocks_ddl_during_mysqldump(cluster: Cluster, mutant: str) 
     assert still_copied and changed == bool(mutant), found
 
 
-def mydumper(cluster: Cluster, place: Path, fault: str = "", **more: Any) -> subprocess.Popen[str]:
-    """Start a mydumper backup on this machine."""
+def install_mydumper() -> None:
     if not shutil.which("mydumper"):
         install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "mydumper"]
         subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
         subprocess.run(
             install, capture_output=True, check=True, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
         )
+
+
+def mydumper(cluster: Cluster, place: Path, fault: str = "", **more: Any) -> subprocess.Popen[str]:
+    """Start a mydumper backup on this machine."""
+    install_mydumper()
     request_json = cluster.request_json("mydumper", directory=str(place), ca=str(cluster.farm.files / "ca.pem"), **more)
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "build" / "collections"), VARIABLE: fault}
     return _begun([sys.executable, str(Path(__file__).with_name("take_backup.py"))], request_json, env=environment)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import stat
 import sys
@@ -93,6 +94,19 @@ def test_systemd_is_reloaded_once_before_the_next_file_even_if_that_fails(tmp_pa
         changed(*entries)
         changed(*entries)
     assert reloads == [(3, False)]
+
+
+def test_a_file_is_not_replaced_if_its_selinux_context_cannot_be_kept(tmp_path, monkeypatch):
+    def refuse(path, *_attribute):
+        raise PermissionError(errno.EACCES, "Permission denied", path)
+
+    file = tmp_path / "my.cnf"
+    file.write_text("old")
+    monkeypatch.setattr(os, "getxattr", lambda path, _name: b"mysqld_etc_t" if path == str(file) else b"etc_t")
+    monkeypatch.setattr(os, "setxattr", refuse)
+    with pytest.raises(HaError, match="Permission denied"):
+        changed(Entry(str(file), "0644", content="new"))
+    assert list(tmp_path.iterdir()) == [file] and file.read_text() == "old"
 
 
 def test_existing_paths_only(tmp_path):

@@ -43,6 +43,7 @@ class BackupJob:
     login: Login
     connect: Callable[[], Session]
     program: str
+    program_version: str
     directory: str
     codec: FileCodec
     throttle: Throttle
@@ -51,7 +52,6 @@ class BackupJob:
     timeouts: Timeouts
     data: int
     report_progress: Callable[[str], None]
-    program_version: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
