@@ -26,6 +26,7 @@ from harness.errors import HarnessError
 from harness.hosts import Hosts
 from harness.side_server import Server
 from harness.streaming import SERVICE
+from lab import installation
 from lab.config import CHECKOUT
 from lab.process import wait_until
 
@@ -33,6 +34,8 @@ HOST = "app1"
 """The lab's backup host."""
 METHODS = ("clone", "mysqldump", "mydumper")
 """The backup methods that can be installed on it."""
+_WITHOUT_MYDUMPER = ("bullseye", "trixie")
+"""Debian 11 has release 0.9, which is refused, and Debian 13 has no package."""
 PLACE = "/var/lib/lab-backups"
 REPOSITORY, COPY = f"{PLACE}/repository", f"{PLACE}/copy"
 KILLED = "killed"
@@ -56,12 +59,23 @@ def install_mydumper(hosts: Hosts) -> None:
     hosts.run(HOST, "sh", "-c", f"command -v mydumper || {{ {install}; }}")
 
 
+def schedules(hosts: Hosts) -> list[dict[str, str]]:
+    """Return a value of ``backup_fulls`` with every method that this lab has. The timers never fire."""
+    config = hosts.lab.config
+    methods = [each for each in METHODS if each != "mydumper" or config.suite not in _WITHOUT_MYDUMPER]
+    found = [{"name": method, "method": method} for method in methods]
+    if config.mydumper:
+        found.append({"name": "own_mydumper", "method": "mydumper", "program": f"{installation.MYDUMPER}/bin/mydumper"})
+    return [{**each, "on_calendar": "2099-01-01 00:00:00"} for each in found]
+
+
 def deploy(hosts: Hosts) -> None:
-    """Deploy the ``backup`` role unless it is active, with one unit per method whose timer never fires."""
-    units = ["lossless-mysql-ha-stream", *(f"lossless-mysql-ha-full@{method}.timer" for method in METHODS)]
+    """Deploy the ``backup`` role with the lab's ``schedules``, unless they are active."""
+    fulls = schedules(hosts)
+    units = ["lossless-mysql-ha-stream", *(f"lossless-mysql-ha-full@{each['name']}.timer" for each in fulls)]
     if set(hosts.run(HOST, "systemctl", "is-active", *units, check=False).split()) != {"active"}:
-        install_mydumper(hosts)
-        fulls = [{"name": method, "method": method, "on_calendar": "2099-01-01 00:00:00"} for method in METHODS]
+        if any(each["name"] == "mydumper" for each in fulls):
+            install_mydumper(hosts)
         access.play("lossless.mysql_ha.backup", backup_fulls=fulls)
 
 

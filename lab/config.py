@@ -48,6 +48,7 @@ class Config:
     mysql_command: str
     mysqld: Path | None
     next_mysqld: Path | None
+    mydumper: Path | None
     untidy: bool
     seed: int
     routed: bool = False
@@ -149,10 +150,10 @@ def _companion(config: Config, kind: str, layout: str) -> Config:
     return config.companion(kind) if kind else config
 
 
-def _installation(variable: str, text: str) -> Path | None:
-    """Validate the path of an unpacked MySQL tarball."""
-    if text and not (Path(text).is_absolute() and (Path(text) / "bin" / "mysqld").is_file()):
-        raise LabError(f"{variable}={text}: must be the absolute path of a directory that contains bin/mysqld")
+def _installation(variable: str, text: str, program: str = "mysqld") -> Path | None:
+    """Validate the path of an unpacked release archive."""
+    if text and not (Path(text).is_absolute() and (Path(text) / "bin" / program).is_file()):
+        raise LabError(f"{variable}={text}: must be the absolute path of a directory that contains bin/{program}")
     return Path(text) if text else None
 
 
@@ -203,6 +204,7 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         mysql_command=get("LAB_MYSQL", "mysql"),
         mysqld=_installation("LAB_MYSQLD", get("LAB_MYSQLD", "")),
         next_mysqld=_installation("LAB_NEXT_MYSQLD", get("LAB_NEXT_MYSQLD", "")),
+        mydumper=_installation("LAB_MYDUMPER", get("LAB_MYDUMPER", ""), "mydumper"),
         untidy=get_bool("LAB_UNTIDY", "yes"),
         seed=int(seed),
         routed=routed,

@@ -11,6 +11,10 @@ from lab.progress import log_progress
 
 CURRENT, NEXT = "/opt/mysql", "/opt/mysql-next"
 """Mount points in a container of the installation and of the release to upgrade to."""
+MYDUMPER = "/opt/mydumper"
+"""Mount point of a mydumper that is used beside the distribution's."""
+WRITABLE = "-links"
+"""Appended to a mount point: a writable directory with links to its files."""
 HOME = "/usr/local/mysql"
 """A link to the installation in use, as the MySQL manual recommends for a binary tarball."""
 
@@ -40,7 +44,13 @@ systemctl daemon-reload"""
 
 _USE = f"""set -e
 [ ! -e {HOME} ] || exit 0
-ln -s {CURRENT} {HOME}
+# The mounts are read-only, and a keyring component is configured in the plugin directory.
+for release in {CURRENT} {NEXT}; do
+  [ ! -e $release ] || {{ mkdir -p $release{WRITABLE}/lib; ln -s $release/bin $release/share $release{WRITABLE}/;
+    cp -rs $release/lib/plugin $release{WRITABLE}/lib/;
+    find $release/lib -mindepth 1 -maxdepth 1 ! -name plugin -exec ln -s -t $release{WRITABLE}/lib {{}} +; }}
+done
+ln -s {CURRENT}{WRITABLE} {HOME}
 if [ -e /usr/sbin/mysqld ]; then
 dpkg-divert --quiet --local --rename --add /usr/sbin/mysqld
 else
@@ -65,7 +75,7 @@ END
 
 def binds(config: Config) -> list[str]:
     """Return the bind mounts that expose the installations to a container."""
-    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT))
+    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT), (config.mydumper, MYDUMPER))
     return [f"{directory}:{place}:ro" for directory, place in places if directory]
 
 

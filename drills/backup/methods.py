@@ -15,7 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from drills.backup import judge
 from drills.backup.drill_options import DrillOptions, Outcome
 from drills.comeback.judge import Check
-from harness.backup_host import HOST, METHODS
+from harness.backup_host import HOST, schedules
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.progress import log_progress
@@ -86,7 +86,7 @@ class Deployed:
 
 
 def deployed(cluster: Cluster) -> list[Deployed]:
-    return [Deployed(cluster, method) for method in METHODS]
+    return [Deployed(cluster, each["name"]) for each in schedules(cluster.hosts)]
 
 
 def newly_listed(host: Deployed, known: set[str]) -> dict[str, GtidSet]:

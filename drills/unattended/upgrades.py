@@ -38,7 +38,7 @@ def by_playbook(stage: Stage) -> None:
     """Upgrade to the new package release, or to the next installation configured for the lab."""
     command = [str(Path(sys.executable).with_name("ansible-playbook")), "lossless.mysql_ha.upgrade"]
     if stage.cluster.hosts.lab.config.next_mysqld:
-        command += ["-e", f"mysql_ha_upgrade_tasks={OWN_TASKS} next_release={installation.NEXT}"]
+        command += ["-e", f"mysql_ha_upgrade_tasks={OWN_TASKS} next_release={installation.NEXT}{installation.WRITABLE}"]
     else:
         _offer(stage)
     done = subprocess.run(

@@ -112,10 +112,11 @@ __backup_sources: >-
 # A server_id that no member has: the members' ids are derived from IPv4 addresses and stay below this value.
 __backup_server_id: "{{ 4294000000 + (backup_cluster | hash('sha1'))[:4] | int(base=16) }}"
 __backup_units: /etc/systemd/system
-# The backup methods and the archiver engine whose programs are installed. Every restore needs mysqld and the mysql
+# The backup methods and the archiver engine whose programs are installed, unless a schedule names its own. Every restore needs mysqld and the mysql
 # client, which come with clone and mysqldump.
 __backup_used: >-
-  {{ (__backup_fulls | map(attribute='method', default='clone') | list + [backup_stream_engine, 'clone', 'mysqldump']) | unique }}
+  {{ (__backup_fulls | rejectattr('program', 'defined') | map(attribute='method', default='clone') | list
+      + [backup_stream_engine, 'clone', 'mysqldump']) | unique }}
 __backup_needed: >-
   {{ __backup_used | map('extract', __backup_program_packages[backup_install_from]) | select('defined') | flatten }}
 # The names of the files that this run changed.
