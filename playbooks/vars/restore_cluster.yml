@@ -20,7 +20,13 @@ restore_plan: "{{ hostvars[restore_source].restore_planned }}"
 restore_checkpoint: "{{ hostvars[restore_hosts | first].restore_seeded.checkpoint | default(restore_plan.checkpoint) }}"
 restore_seeds: "{{ restore_plan.checkpoint.phase == 'started' }}"
 restore_registers: "{{ restore_plan.checkpoint.phase in ['started', 'seeded'] }}"
-restore_inspections: "{{ restore_hosts | map('extract', hostvars, ['restore_inspected', 'host']) | list }}"
+restore_inspections: >-
+  {%- set found = [] -%}
+  {%- for host in restore_hosts -%}
+  {%- set gets_keyring = lookup('lossless.mysql_ha.value', 'mysql_ha_keyring', host=host) == 'file' -%}
+  {%- set _ = found.append(hostvars[host].restore_inspected.host | combine({'keyring': true} if gets_keyring else {})) -%}
+  {%- endfor -%}
+  {{ found }}
 
 restore_module_defaults:
   cluster: "{{ restore_cluster_name }}"

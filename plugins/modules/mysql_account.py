@@ -47,7 +47,7 @@ options:
         required: true
         choices:
           [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery,
-           router]
+           router, xtrabackup]
       password:
         description: See O(password).
         type: str
@@ -62,7 +62,8 @@ options:
       - Required with O(user).
     type: str
     choices:
-      [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery, router]
+      [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery, router,
+       xtrabackup]
   password:
     description:
       - The password. The module tests the password of an existing account by logging in with it.
@@ -171,6 +172,9 @@ notes:
     account cannot change rows, but EVENT and TRIGGER also allow dropping those objects. It can read every row and every
     password hash: protect its password like that data. XA_RECOVER_ADMIN lists the XA transactions that are prepared at
     a dump's snapshot. MySQL lets any account commit or roll back a transaction whose XID it knows."
+  - "V(xtrabackup): BACKUP_ADMIN, PROCESS, RELOAD, LOCK TABLES and REPLICATION CLIENT, as Percona XtraBackup requires.
+    SELECT and EVENT read the status and the scheduled events. SERVICE_CONNECTION_ADMIN allows the admin port. RELOAD
+    also allows C(RESET BINARY LOGS AND GTIDS), which is why V(backup) does not have it."
   - "V(stream): for the binlog archiver. REPLICATION SLAVE receives the binlog, which contains every changed row.
     REPLICATION CLIENT lists the server's binlogs. SELECT on C(lossless_ha) and on two tables of C(performance_schema)
     identifies the primary. SERVICE_CONNECTION_ADMIN allows the admin port."
@@ -251,7 +255,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 
 DUTIES = [
     *("admin", "manager", "monitor", "reconcile", "keeper", "clone", "replication"),
-    *("backup", "stream", "drill", "group", "recovery", "router"),
+    *("backup", "stream", "drill", "group", "recovery", "router", "xtrabackup"),
 ]
 SPEC: dict[str, Any] = {
     "user": {"type": "str"},

@@ -37,11 +37,18 @@ options:
       - V(mydumper) is a parallel logical backup with one file per table, or several for a large table, so that a single
         table can be restored.
       - V(mysqldump) is a single-threaded logical backup in one file.
-      - V(xtrabackup) must run on the database host. It was implemented from its documentation and has never been run.
+      - V(xtrabackup) imports the copy in O(import_from), or else must run on the database host, with an account of the
+        duty V(xtrabackup). It was implemented from its documentation; XtraBackup itself has never been run.
       - V(mysqlpump) is always refused, because its dump is not consistent.
     type: str
     choices: [clone, mydumper, mysqldump, xtrabackup, mysqlpump]
     default: clone
+  import_from:
+    description:
+      - A directory on the backup host with a full backup after C(xtrabackup --prepare). It implies the method
+        V(xtrabackup).
+      - It is copied into the repository and checked like a clone, which needs C(mysqld) but not XtraBackup.
+    type: path
   source:
     description:
       - The member to back up. By default it is chosen automatically.
@@ -240,6 +247,7 @@ SPEC = dict(
         "choices": ["clone", "mydumper", "mysqldump", "xtrabackup", "mysqlpump"],
         "default": "clone",
     },
+    import_from={"type": "path"},
     source={"type": "str"},
     program={"type": "path"},
     compress={"type": "bool", "default": True},
@@ -260,13 +268,15 @@ SPEC = dict(
 
 def work(params, check_mode, warn):
     """Take one full backup; see ``backup/full/run.py``."""
+    import_from = params["import_from"] or ""
+    method = "xtrabackup" if import_from else params["method"]
     report = run.report(
         glue.members(params),
         glue.login(params),
         run.Request(
             params["directory"],
             params["cluster"],
-            BackupOptions(params["method"], params["source"] or "", params["compress"]),
+            BackupOptions(method, params["source"] or "", params["compress"], import_from=import_from),
             key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             checksums=params["checksums"],
             threads=params["threads"],

@@ -224,6 +224,7 @@ VARIABLES: Mapping[str, Variable] = {
         values.one_of("distribution", "mysql_repository", "percona_repository", "present"), "distribution"
     ),
     "mysql_ha_upgrade_tasks": Variable(values.absolute),
+    "mysql_ha_keyring": Variable(values.one_of("present", "file"), "present"),
     "mysql_ha_unit": Variable(values.text, "mysql"),
     "mysql_ha_socket": Variable(values.absolute, "/run/mysqld/mysqld.sock"),
     "mysql_ha_ca_cert": Variable(values.absolute_or_home, _CA),

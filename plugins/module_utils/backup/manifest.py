@@ -61,6 +61,7 @@ class Manifest:
     :param settings: variables of the source that must match on a server that restores the backup.
     :param source_size: size of the data on the source in bytes, including indexes; 0 if unknown.
     :param disabled_events: schema and name of the events that were disabled on the primary.
+    :param needs_keyring: the source had encrypted tablespaces or an encrypted redo log.
     """
 
     name: str
@@ -82,6 +83,7 @@ class Manifest:
     settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
     source_size: int = 0
     disabled_events: tuple[tuple[str, ...], ...] = ()
+    needs_keyring: bool = False
 
 
 @dataclasses.dataclass(frozen=True)

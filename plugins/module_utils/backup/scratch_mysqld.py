@@ -17,6 +17,7 @@ from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server.session import ConnectFailed, Login, Session
+from . import tablespace_keyring
 from .programs import die_with_parent
 
 RESTART = 16
@@ -47,11 +48,12 @@ ISOLATION_OPTIONS = (
 class ScratchMysqld:
     """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server."""
 
-    def __init__(self, program: str, datadir: str, options: Mapping[str, str]) -> None:
+    def __init__(self, program: str, datadir: str, options: Mapping[str, str], keyring_directory: str = "") -> None:
         """Prepare the server without starting it.
 
         :param program: the path of mysqld.
         :param options: options that the data needs, such as innodb_page_size.
+        :param keyring_directory: holds the keyring file. By default it is temporary.
         """
         self._program = program
         self.datadir = datadir
@@ -59,7 +61,9 @@ class ScratchMysqld:
         # A socket path is limited to 107 characters, and the repository's path may be long.
         self._temp_dir = tempfile.mkdtemp(prefix="mysql-backup-")
         self.socket = os.path.join(self._temp_dir, "s")
-        self._log = os.path.join(self._temp_dir, "log")
+        # To a name without an extension, mysqld would append .err.
+        self._log = os.path.join(self._temp_dir, "mysqld.log")
+        self.keyring_directory = keyring_directory or self._temp_dir
         self._process: Optional[subprocess.Popen[bytes]] = None
         self.starts = 0
 
@@ -95,14 +99,9 @@ class ScratchMysqld:
 
     def _run(self, options: Sequence[str]) -> None:
         as_root = ["--user=root"] if os.geteuid() == 0 else []
-        command = [
-            self._program,
-            "--no-defaults",
-            f"--datadir={self.datadir}",
-            f"--log-error={self._log}",
-            *_NO_DURABILITY,
-        ]
         try:
+            command = tablespace_keyring.command(self._program, self.keyring_directory)
+            command += [f"--datadir={self.datadir}", f"--log-error={self._log}", *_NO_DURABILITY]
             # For output from before mysqld opens its error log.
             with open(f"{self._log}.early", "ab") as early:
                 self._process = subprocess.Popen(

@@ -8,7 +8,7 @@ import os
 from typing import Callable, Optional
 
 from ..errors import HaError
-from ..server import accounts
+from ..server import accounts, keyring
 from ..server.deadline import Deadline
 from ..server.schema import SCHEMA
 from ..server.session import Login, Session, StatementFailed
@@ -25,15 +25,13 @@ _VARIABLES = (
 )
 _PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 _INSTALLED = "SELECT LOWER(name) AS name FROM mysql.plugin"
-_SIZE = """SELECT COALESCE(SUM(ALLOCATED_SIZE), 0) AS data, COALESCE(SUM(ENCRYPTION = 'Y'), 0) AS encrypted
+_SIZE = """SELECT COALESCE(SUM(ALLOCATED_SIZE), 0) AS data,
+        COALESCE(SUM(ENCRYPTION = 'Y'), 0) + @@GLOBAL.innodb_redo_log_encrypt AS encrypted
     FROM information_schema.INNODB_TABLESPACES"""
 _TABLES = f"""SELECT
     (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN {_SYSTEM} AND TABLE_SCHEMA <> '{SCHEMA}')
         AS user_tables,
-    (SELECT COUNT(*) FROM performance_schema.keyring_component_status
-        WHERE STATUS_KEY = 'Component_status' AND STATUS_VALUE = 'Active')
-    + (SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME LIKE 'keyring\\_%%'
-        AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_NAME <> 'keyring_udf') AS keyrings,
+    (SELECT COUNT(*) FROM ({keyring.ACTIVE}) active) AS keyrings,
     (SELECT COUNT(*) FROM mysql.global_grants WHERE PRIV = 'CLONE_ADMIN' AND CONCAT(USER, '@', HOST) = CURRENT_USER())
         AS may_clone,
     (SELECT COUNT(*) FROM performance_schema.tls_channel_status

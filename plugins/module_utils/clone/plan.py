@@ -52,7 +52,7 @@ class CloneFacts:
     * ``plugins``: the active plugins. ``installed``: those from INSTALL PLUGIN, in lower case; a clone loads them too.
     * ``data``: size of its tablespaces in bytes. ``user_tables``: number of tables outside the system and HA schemas.
     * ``not_innodb``: tables that would be cloned empty.
-    * ``encrypted``: number of encrypted tablespaces. ``keyring``: a keyring is active.
+    * ``encrypted``: number of encrypted tablespaces, counting the redo log. ``keyring``: a keyring is active.
     * ``is_donor``: it is serving as a clone donor. ``backup_locks``: sessions that hold or wait for the backup lock.
     * ``sources_of``: the accounts of the replicas connected to it.
     * ``clone``: its last clone. ``running``: that clone is running and replaces its data. ``local_running``: it is
@@ -701,7 +701,7 @@ class _Planner:
             yield _reason(
                 "keyring_missing",
                 f"{donor_facts.encrypted} tablespaces of {donor.name} are encrypted, and {name} has no active keyring",
-                "Set up a keyring on the recipient, then run again.",
+                "Set mysql_ha_keyring to file, or set up another keyring on the recipient. Then run again.",
                 member=name,
                 encrypted=donor_facts.encrypted,
             )

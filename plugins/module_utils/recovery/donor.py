@@ -28,9 +28,10 @@ SERVER_OPTIONS = ("--plugin-load-add=auth_socket.so",)
 """The copy needs this plugin for the account of the hosts' root users. The members load it from their option file."""
 _WITHIN = 60.0
 _PROBE = "lossless_password_probe"
-# The drills' account is an application's: no role creates it.
+# No role creates the accounts of the drills and of XtraBackup.
 _DEFAULT_USERS = frozenset(
-    {f"lossless_{duty}" for duty in accounts.DUTIES if duty != accounts.DRILL} | {"mysql_router_lossless", _PROBE}
+    {f"lossless_{duty}" for duty in accounts.DUTIES if duty not in (accounts.DRILL, accounts.XTRABACKUP)}
+    | {"mysql_router_lossless", _PROBE}
 )
 _DEFAULT_PREFIXES = ("lossless_repl_", RECOVERY_PREFIX)
 _ACCOUNTS = """SELECT User AS user, Host AS host, plugin AS plugin, HEX(authentication_string) AS hash,
@@ -61,6 +62,7 @@ def read_source(copy: RestoredCopy) -> dict[str, Any]:
             "version": session.version,
             "variables": {name: value for name, value in facts.variables.items() if name in SETTINGS},
             "bytes": facts.data,
+            "encrypted": bool(facts.encrypted),
             "peers": read_peers(session, _term(session)),
         }
 

@@ -18,7 +18,7 @@ from ..clone.facts import read_clone_facts
 from ..errors import HaError
 from ..group import metadata
 from ..gtid import EMPTY, GtidSet, union
-from ..server import option_files, scheduled_events
+from ..server import keyring, option_files, scheduled_events
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import TermRow
@@ -86,6 +86,7 @@ class LocalHost:
 
 def inspect(local: LocalHost) -> HostState:
     """Read what the host holds, from mysqld if it answers and otherwise from its files. Changes nothing."""
+    mysqld = programs.program_of("mysqld", "")
     state = HostState(
         local.name,
         local.host,
@@ -94,7 +95,8 @@ def inspect(local: LocalHost) -> HostState:
         has_files=bool(local.entries),
         server_uuid=server_uuid(local.datadir),
         run_id=_json_field(os.path.join(local.state_directory, MARKER), "run_id"),
-        version=programs.program_of("mysqld", "").version,
+        version=mysqld.version,
+        keyring="keyring" in local.options.get("early_plugin_load", "") or keyring.has_manifest(mysqld.path),
     )
     if not state.has_files:
         return state
@@ -111,6 +113,7 @@ def _with_server_state(state: HostState, session: Session) -> HostState:
     named = term is not None and term.primary_uuid == server.server_uuid
     return dataclasses.replace(
         state,
+        keyring=state.keyring or facts.keyring,
         running=True,
         version=server.version,
         gtids=str(server.received),

@@ -26,6 +26,7 @@ class HostState:
     :param cluster: the cluster that the host is configured for; empty on a new host.
     :param has_files: its data directory is not empty.
     :param run_id: the restore that last wiped it.
+    :param keyring: its mysqld has a keyring, or gets one from the inventory.
     :param running: mysqld answers. Only then are ``variables`` and the fields after it known.
     :param gtids: its transactions. For a stopped server: those of its closed binlog files, and its very last ones.
     :param has_tables: it has application tables.
@@ -41,6 +42,7 @@ class HostState:
     server_uuid: str = ""
     run_id: str = ""
     version: str = ""
+    keyring: bool = False
     running: bool = False
     gtids: str = ""
     variables: Mapping[str, str] = dataclasses.field(default_factory=dict)

@@ -122,8 +122,20 @@ def how_to_confirm(order: Order) -> str:
     return f"To proceed, add -e mysql_ha_restore_confirm={order.cluster}."
 
 
-def incompatibilities(host: HostState, version: str, variables: Mapping[str, str]) -> Iterator[Reason]:
-    """Yield the reasons why a host cannot clone a donor with this version and these variables, as far as is known."""
+def incompatibilities(
+    host: HostState, version: str, variables: Mapping[str, str], *, encrypted: bool = False
+) -> Iterator[Reason]:
+    """Yield the reasons why a host cannot clone a donor with this version and these variables, as far as is known.
+
+    :param encrypted: the donor has encrypted tablespaces.
+    """
+    if encrypted and not host.keyring:
+        yield Reason(
+            "keyring_missing",
+            f"the backup has encrypted tablespaces, and {host.name} has no keyring",
+            {"member": host.name},
+            "Set mysql_ha_keyring to file in the inventory, and run the playbook again.",
+        )
     if host.version and not Dialect(version_tuple(host.version)).clone_compatible(version_tuple(version)):
         yield Reason(
             "versions_differ",

@@ -110,7 +110,8 @@ def start(
     assumed = dataclasses.replace(order, confirm=order.cluster) if check_only else order
     reasons = list(plan.objections(assumed, planned))
     lines = [plan.how_to_confirm(order)] if planned.overwritten and order != assumed else []
-    reasons += [each for host in hosts for each in plan.incompatibilities(host, version, full.settings)]
+    for host in hosts:
+        reasons += plan.incompatibilities(host, version, full.settings, encrypted=full.needs_keyring)
     if not order.is_copy:
         reasons += plan.gap_objections(planned, prediction.plan.ends_early)
         reasons += _running_elsewhere(order, contents, hosts, left_out)
@@ -246,9 +247,10 @@ def serve(
         source = donor.read_source(copy)
         peers = [each for each in source.pop("peers") if not order.is_copy]
         reasons = [*survivors.objections([each for each in peers if each["name"] not in order.lost], hosts)]
-        reasons += [
-            each for host in hosts for each in plan.incompatibilities(host, source["version"], source["variables"])
-        ]
+        for host in hosts:
+            reasons += plan.incompatibilities(
+                host, source["version"], source["variables"], encrypted=source["encrypted"]
+            )
         if reasons:
             raise Refusal.of(reasons).as_error()
         prepared = donor.prepare(copy, accounts, checkpoint)

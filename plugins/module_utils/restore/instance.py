@@ -3,7 +3,8 @@
 
 It has no replication source, runs no scheduled events and accepts writes only from administrators. Its client prompt
 identifies it as a restored copy. Its directory holds ``data/``, ``login.cnf`` (client credentials), ``restored.json``
-(what was restored) and a marker file. A directory without the marker is never modified.
+(what was restored), ``keyring`` (the master keys of encrypted tablespaces) and a marker file. A directory without the
+marker is never modified.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
+from ..backup import tablespace_keyring
 from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
@@ -125,12 +127,12 @@ class RestoredCopy:
         """Flush the data directory to disk, then mark the copy as complete."""
         for parent, _directories, names in os.walk(self.data):
             for name in names:
-                handle = os.open(os.path.join(parent, name), os.O_RDONLY | os.O_NOFOLLOW)
-                try:
-                    os.fsync(handle)
-                finally:
-                    os.close(handle)
+                _sync(os.path.join(parent, name))
             durable_file.sync_directory(parent)
+        keyring = os.path.join(self.directory, tablespace_keyring.KEYRING)
+        with contextlib.suppress(FileNotFoundError):
+            os.chmod(keyring, 0o600)
+            _sync(keyring)
         durable_file.replace(os.path.join(self.directory, RESTORED), json.dumps(metadata, indent=1), mode=0o600).close()
 
     # --- using the copy ----------------------------------------------------------------------------------------------
@@ -169,7 +171,8 @@ class RestoredCopy:
         if self.pid:
             return
         user_option = ["--user=root"] if os.geteuid() == 0 else []
-        command = [program, "--no-defaults", f"--datadir={self.data}", f"--socket={self.socket}", *_OPTIONS, *options]
+        command = tablespace_keyring.command(program, self.directory)
+        command += [f"--datadir={self.data}", f"--socket={self.socket}", *_OPTIONS, *options]
         command += [f"--pid-file={self._pid_file}", f"--log-error={self.log}", "--daemonize", *user_option]
         with open(f"{self.log}.early", "wb") as early:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=early, stderr=early, check=False)
@@ -236,3 +239,11 @@ class RestoredCopy:
         os.unlink(os.path.join(self.directory, MARK))
         os.rmdir(self.directory)
         return True
+
+
+def _sync(path: str) -> None:
+    handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW)
+    try:
+        os.fsync(handle)
+    finally:
+        os.close(handle)

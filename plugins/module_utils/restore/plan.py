@@ -45,13 +45,14 @@ class HostFacts:
     """Facts about the restore host.
 
     ``mysqld``: its version; empty if it is not installed. ``loaders``: the installed programs. ``free``: free bytes in
-    the copy's file system.
+    the copy's file system. ``keyring``: its mysqld has ``component_keyring_file``.
     """
 
     mysqld: str
     loaders: frozenset[str]
     free: int
     has_key: bool = False
+    keyring: bool = True
 
 
 @dataclasses.dataclass(frozen=True)
@@ -296,6 +297,13 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             f"{full.name} is encrypted",
             {},
             "Set backup_key_file (module option key_file) to the path of its key on the backup host.",
+        )
+    if full.needs_keyring and host.mysqld and not host.keyring:
+        yield Reason(
+            "keyring_missing",
+            f"{full.name} has encrypted tablespaces, and this host's mysqld lacks component_keyring_file",
+            {},
+            "Install the complete MySQL server package on this host.",
         )
     received = contents.status.position if contents.status else 0
     logs = sum(received if passage.entry is None else passage.entry.size for passage in files)

@@ -13,7 +13,7 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator, Sequence
 
-from ..backup import file_codec, key_usage, manifest, programs
+from ..backup import file_codec, key_usage, manifest, programs, tablespace_keyring
 from ..backup.coverage import RollForwardFile
 from ..backup.prepared_xa import ArchiveSearch
 from ..backup.repository import FULL, Repository
@@ -88,7 +88,11 @@ class RestoreJob:
         self._without = union(gtid.as_set() for gtid in request.without)
         free_bytes = shutil.disk_usage(_existing_ancestor(request.into)).free + self._copy.size
         host = HostFacts(
-            self._mysqld.version, frozenset(filter(programs.find, PROGRAMS)), free_bytes, request.key is not None
+            self._mysqld.version,
+            frozenset(filter(programs.find, PROGRAMS)),
+            free_bytes,
+            has_key=request.key is not None,
+            keyring=tablespace_keyring.is_available(self._mysqld.path),
         )
         verdict = decide(self._contents, request.spec, host, self._without)
         if isinstance(verdict, Refusal):
@@ -186,7 +190,7 @@ class RestoreJob:
         self._phases.end("stream")
         reach("restore:read")
         self._backup.check(only or full.files)
-        with ScratchMysqld(self._mysqld.path, self._copy.data, full.settings) as server:
+        with ScratchMysqld(self._mysqld.path, self._copy.data, full.settings, self._copy.directory) as server:
             loaded = self._load(server, only, relay)
             self._phases.end("full_backup")
             reach("restore:loaded")

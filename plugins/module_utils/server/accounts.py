@@ -24,11 +24,11 @@ Grant = tuple[str, str]
 
 ADMIN, MONITOR, KEEPER, CLONE, REPLICATION = "admin", "monitor", "keeper", "clone", "replication"
 MANAGER, RECONCILE, DRILL = "manager", "reconcile", "drill"
-BACKUP, STREAM = "backup", "stream"
+BACKUP, XTRABACKUP, STREAM = "backup", "xtrabackup", "stream"
 GROUP, RECOVERY, ROUTER = "group", "recovery", "router"
 DUTIES = (
     *(ADMIN, MANAGER, MONITOR, RECONCILE, KEEPER, CLONE, REPLICATION, BACKUP, STREAM, DRILL),
-    *(GROUP, RECOVERY, ROUTER),
+    *(GROUP, RECOVERY, ROUTER, XTRABACKUP),
 )
 
 METADATA = "mysql_innodb_cluster_metadata"
@@ -82,6 +82,12 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         (
             "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, REPLICATION CLIENT, FLUSH_TABLES, BACKUP_ADMIN"
             ", SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN, CREATE TEMPORARY TABLES",
+            "*.*",
+        ),
+    ),
+    XTRABACKUP: (
+        (
+            "SELECT, PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, EVENT, BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN",
             "*.*",
         ),
     ),

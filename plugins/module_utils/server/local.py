@@ -21,7 +21,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import local_account
+from . import keyring, local_account
 from .option_files import parse_option_file, read_with_includes
 from .read import read_state
 from .session import ConnectFailed, Login, Session, get_dialect
@@ -89,6 +89,7 @@ def describe(
     file_changed_at: float,
     started_at: float,
     acknowledgement: str,
+    lacks_keyring: bool = False,
 ) -> dict[str, Any]:
     """Build the output of ``status``. Pure.
 
@@ -96,7 +97,7 @@ def describe(
     would request a restart forever.
     """
     differs = pending(options, running)
-    missing = [name for name in PLUGINS if name not in plugins]
+    missing = [name for name in PLUGINS if name not in plugins] + [keyring.COMPONENT] * lacks_keyring
     role = REPLICA if state.channels else PRIMARY if not state.super_read_only else STANDALONE
     serving = not state.super_read_only and (replicas > 0 or state.semi_sync.source_enabled or bool(schemas))
     return {
@@ -137,8 +138,10 @@ _ONLINE = (
 _PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 
 
-def status(session: Session, config: str, acknowledgement: str, *, within: float) -> dict[str, Any]:
-    """Read the server's state and its option file."""
+def status(
+    session: Session, config: str, acknowledgement: str, *, within: float, keyring_file: str = ""
+) -> dict[str, Any]:
+    """Read the server's state and its option file. ``keyring_file``: the one that it must use, if any."""
     state = read_state(session, within=within)
     running = {
         str(row["name"]).lower(): str(row["value"])
@@ -163,7 +166,13 @@ def status(session: Session, config: str, acknowledgement: str, *, within: float
         file_changed_at=changed_at,
         started_at=time.time() - state.uptime,
         acknowledgement=acknowledgement,
+        lacks_keyring=bool(keyring_file) and not _uses_keyring(session, keyring_file, within),
     )
+
+
+def _uses_keyring(session: Session, path: str, within: float) -> bool:
+    active = session.query(keyring.ACTIVE, within=within)
+    return bool(active) and session.one(keyring.FILE, within=within).get("path") == path
 
 
 def resume(session: Session, *, acknowledge: bool, within: float) -> dict[str, Any]:
@@ -242,6 +251,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser.add_argument("--user", default="root")
     parser.add_argument("--config", default="")
     parser.add_argument("--acknowledgement", choices=["disk", "memory"], default="disk")
+    parser.add_argument("--keyring-file", default="")
     parser.add_argument("--check", action="store_true", help="dry run of adopt: only report whether it would work")
     parser.add_argument("--acknowledge", action="store_true")
     parser.add_argument("--within", type=float, default=30.0)
@@ -262,7 +272,9 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return 0 if args.command == "status" else 1
     try:
         if args.command == "status":
-            answer = status(session, args.config, args.acknowledgement, within=args.within)
+            answer = status(
+                session, args.config, args.acknowledgement, within=args.within, keyring_file=args.keyring_file
+            )
         elif args.command == "resume":
             answer = resume(session, acknowledge=args.acknowledge, within=args.within)
         elif args.command == "online":

@@ -76,6 +76,10 @@ server_tls_renew_before: 30
 server_tls_names: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_tls_names') }}"
 server_tls_virtual_addresses: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
 
+# --- encrypted tablespaces ---
+server_keyring: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keyring') }}"
+server_keyring_file: /var/lib/mysql-keyring/component_keyring_file
+
 # --- accounts ---
 server_root_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_root_password') }}"
 server_discard_old_passwords: false

@@ -31,6 +31,15 @@ argument_specs:
           - The packages that provide Python, PyMySQL and openssl.
         type: list
         elements: str
+      server_keyring:
+        description:
+          - V(file) configures C(component_keyring_file), for encrypted tablespaces. V(present) leaves the server's own
+            keyring, if it has one.
+        type: str
+      server_keyring_file:
+        description:
+          - The file with the master keys. Put it into a directory of its own, on another disk than the data.
+        type: path
       server_mysql_series:
         description:
           - The release series to install from the MySQL or Percona repository.

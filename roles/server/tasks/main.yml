@@ -34,6 +34,10 @@
         - name: Install the certificates
           ansible.builtin.import_tasks: tls.yml
 
+        - name: Configure the keyring
+          ansible.builtin.include_tasks: keyring.yml
+          when: __server_has_keyring
+
         - name: Write the configuration
           ansible.builtin.import_tasks: configure.yml
 

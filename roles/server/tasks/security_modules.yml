@@ -11,6 +11,13 @@
       {{ __server_datadir }}/ r,
       {{ __server_datadir }}/** rwk,
       {% endif %}
+      {% if __server_has_keyring %}
+      {% for file in __server_keyring.files %}
+      {{ file.path }} r,
+      {% endfor %}
+      {{ __server_keyring_file | dirname }}/ r,
+      {{ __server_keyring_file }}* rwk,
+      {% endif %}
     dest: /etc/apparmor.d/local/usr.sbin.mysqld
     owner: root
     group: root
@@ -50,6 +57,14 @@
     argv: [restorecon, -i, -R, "{{ __server_datadir }}"]
   changed_when: true
   when: __server_selinux_directory is changed
+
+# The policy has a context for the default directory.
+- name: Configure | Relabel the keyring directory
+  ansible.builtin.command:
+    argv: [restorecon, -v, -R, "{{ __server_keyring_file | dirname }}"]
+  register: __server_selinux_keyring
+  changed_when: __server_selinux_keyring.stdout != ''
+  when: ansible_facts.selinux.status | default('disabled') == 'enabled' and __server_has_keyring
 
 - name: Configure | List the SELinux ports
   ansible.builtin.command:

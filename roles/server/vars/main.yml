@@ -18,7 +18,11 @@ __server_package: ansible_collections.lossless.mysql_ha.plugins.module_utils
 __server_run_module: [env, "PYTHONPATH={{ __server_library }}", "{{ server_python }}", -m]
 __server_status_command: >-
   {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket,
-                            '--acknowledgement', server_acknowledgement] }}
+                            '--acknowledgement', server_acknowledgement]
+     + (['--keyring-file', __server_keyring_file] if __server_has_keyring else []) }}
+__server_has_keyring: "{{ lookup('lossless.mysql_ha.value', 'server_keyring') == 'file' }}"
+__server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
+__server_keyring: "{{ __server_keyring_found.stdout | from_json }}"
 # A running server that this role has not configured yet.
 __server_is_adopted: "{{ not __server_host.paths[__server_config].exists and (__server_adopted.stdout | from_json).answers }}"
 __server_ca_is_down: "{{ server_tls_ca_host in groups.lossless_unreachable | default([]) }}"

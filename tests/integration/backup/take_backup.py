@@ -45,7 +45,12 @@ def take(request_json: dict[str, Any]) -> dict[str, Any]:
     request = run.Request(
         request_json["directory"],
         "scratch",
-        BackupOptions(request_json["method"], request_json.get("source", ""), request_json.get("compress", False)),
+        BackupOptions(
+            request_json["method"],
+            request_json.get("source", ""),
+            request_json.get("compress", False),
+            import_from=request_json.get("import_from", ""),
+        ),
         key=base64.b64decode(request_json["key"]) if request_json.get("key") else None,
         throttle=Throttle(request_json.get("data_bandwidth", 0), 0, 2),
     )

@@ -576,3 +576,41 @@ def test_single_table_is_restored_into_staging_table(pitr_cluster: Cluster) -> N
     subprocess.run(into, input=text, capture_output=True, check=True)
     assert pitr_cluster.s3.sql(f"CHECKSUM TABLE app.`{its.restored}`")[0]["Checksum"] == was
     assert not s1.sql("SELECT User FROM mysql.user WHERE User LIKE 'lossless_recover%'")
+
+
+def test_prepared_xtrabackup_directory_is_imported_and_restored(pitr_cluster: Cluster) -> None:
+    """XtraBackup cannot be installed. A clone with the files that its manual describes stands in for its copy."""
+    cluster, copy = pitr_cluster, "/srv/incoming"
+    cluster.s1.sql("CREATE DATABASE without_tables")
+    cluster.s2.catches_up(cluster.s1)
+    made = cluster.run(cluster.request_json("clone", directory="/srv/elsewhere"))["manifest"]
+    # XtraBackup finds the last GTIDs only in the binlog.
+    last, foreign = "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1", "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb:1"
+    cluster.s1.sql(f"SET gtid_next = '{last}'", "BEGIN", "COMMIT")
+    scratch.docker("exec", cluster.host, "mv", f"/srv/elsewhere/full/{made['name']}/data", copy)
+
+    def imported(state: str, gtids: str) -> dict[str, Any]:
+        texts = {"checkpoints": f"backup_type = {state}", "info": "partial = N"}
+        for name, text in {**texts, "binlog_info": f"binlog.000002\t197\t{made['gtids']},\n{gtids}"}.items():
+            scratch.docker("exec", "-i", cluster.host, "tee", f"{copy}/xtrabackup_{name}", given=f"{text}\n")
+        out, errors = cluster.start(cluster.request_json("xtrabackup", import_from=copy)).communicate(timeout=300)
+        assert out, errors
+        return dict(json.loads(out))
+
+    before = cluster.backup_directories()
+    assert "xtrabackup --prepare" in imported("full-backuped", last)["next_step"]
+    assert f"lacks: {foreign}" in imported("full-prepared", foreign)["msg"]
+    assert cluster.backup_directories() == before
+    found = imported("full-prepared", last)["manifest"]
+    assert GtidSet.parse(found["gtids"]) == GtidSet.parse(f"{made['gtids']},{last}")
+    assert (found["method"], found["tables"]) == ("xtrabackup", made["tables"])
+
+    cluster.s1.sql("DROP DATABASE without_tables")
+    done = GtidSet.parse(str(cluster.s1.value("@@GLOBAL.gtid_executed")))
+    eventually(lambda: done <= streamed(cluster))
+    wanted = {"into": "/srv/restored/imported", "directory": REPOSITORY, "backup": found["name"]}
+    (restored, _removed), _printed = play(
+        Call("mysql_restore", wanted, host=cluster.host),
+        Call("mysql_restore", {"into": wanted["into"], "state": "absent"}, host=cluster.host),
+    )
+    assert done <= GtidSet.parse(restored.get("restored", {}).get("gtid_executed", "")), restored

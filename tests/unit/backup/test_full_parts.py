@@ -22,13 +22,13 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full impo
     finalize,
     logical,
     physical,
+    xtrabackup,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump_rows import (
     MydumperRowCounter,
     MysqldumpRowCounter,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.mydumper_release import release_of
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.physical import parse_binlog_info
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.snapshot import open_together
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import (
     environment,
@@ -286,12 +286,12 @@ def test_operator_client_settings_are_not_inherited(monkeypatch: pytest.MonkeyPa
 
 @pytest.mark.parametrize(("limit", "options"), [(0, []), (3, ["--throttle=1"]), (59, ["--throttle=5"])])
 def test_xtrabackup_is_throttled_in_chunks_of_ten_megabytes(limit: int, options: list[str]) -> None:
-    assert physical.xtrabackup_throttle(limit) == options
+    assert xtrabackup.throttle(limit) == options
 
 
 def test_xtrabackup_gtid_set_may_span_lines() -> None:
     one, other = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", "4e11fa47-71ca-11e1-9e33-c80aa9429562:1-9"
-    assert str(parse_binlog_info(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
+    assert str(xtrabackup.parse_binlog_info(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
 
 
 # --- the snapshot ----------------------------------------------------------------------------------------------------

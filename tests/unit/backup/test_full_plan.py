@@ -75,8 +75,8 @@ class World:
         return self
 
     def source(self, name: str, **changes: Any) -> World:
-        facts = {key: value for key, value in changes.items() if key not in ("late", "at_work")}
-        own = {key: value for key, value in changes.items() if key in ("late", "at_work")}
+        facts = {key: value for key, value in changes.items() if key not in ("late", "at_work", "may_reload")}
+        own = {key: value for key, value in changes.items() if key in ("late", "at_work", "may_reload")}
         before = self.sources[name]
         self.sources[name] = dataclasses.replace(before, clone=dataclasses.replace(before.clone, **facts), **own)
         return self
@@ -184,7 +184,11 @@ AGAINST: list[tuple[World, str]] = [
     (World().source("db3", account="b has no BACKUP_ADMIN").ask(source="db3"), "clone_account_unfit"),
     (World().source("db3", tls=False).ask(source="db3"), "donor_without_tls"),
     (World().source("db3", variables={"max_allowed_packet": "1024"}).ask(source="db3"), "max_allowed_packet_small"),
-    (World().source("db3", encrypted=3).ask(source="db3"), "keyring_missing"),
+    (World().source("db3", encrypted=3).ask(source="db3"), "stored_key_missing"),
+    (World().source("db3", encrypted=3).host(keyring=False).ask(source="db3", encrypt=True), "keyring_missing"),
+    (World("xtrabackup").source("db3", encrypted=3).ask(encrypt=True), "keyring_missing"),
+    (World("xtrabackup").source("db3", may_reload=False), "privilege_missing"),
+    (World("xtrabackup").ask(import_from="/srv/copy").host(program=Program("mysqld", "8.0.40")), "versions_differ"),
 ]
 
 
@@ -193,9 +197,24 @@ def test_each_refusal_reason_alone(world: World, code: str) -> None:
     assert world.refused() == (code,)
 
 
+def test_encrypted_tablespaces_are_cloned_into_an_encrypted_repository() -> None:
+    found = World().source("db3", encrypted=3).ask(encrypt=True).taken()
+    assert (found.source, found.needs_keyring, found.warnings) == ("db3", True, ())
+
+
+def test_unencrypted_dump_of_encrypted_tablespaces_warns() -> None:
+    (warning,) = World("mysqldump").source("db3", encrypted=3).taken().warnings
+    assert "stores their rows unencrypted" in warning
+
+
+def test_import_needs_neither_xtrabackup_nor_the_host_of_a_member() -> None:
+    world = World("xtrabackup").ask(import_from="/srv/copy").host(program=PROGRAMS["clone"], source="")
+    assert world.source("db3", may_reload=False).taken().program == PROGRAMS["clone"]
+
+
 def test_all_refusal_reasons_are_reported_together() -> None:
     world = World().host(free=0).source("db3", tls=False, encrypted=1).ask(source="db3")
-    assert world.refused() == ("disk_space_short", "donor_without_tls", "keyring_missing")
+    assert world.refused() == ("stored_key_missing", "disk_space_short", "donor_without_tls")
     without_tls = World()
     for name in without_tls.states:
         without_tls.source(name, tls=False)

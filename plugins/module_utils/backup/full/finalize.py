@@ -92,6 +92,23 @@ def finalize_files(
     return tuple(sorted(files, key=lambda file: file.path)), total
 
 
+def store(directory: str, name: str, content: bytes, codec: FileCodec) -> File:
+    """Write a finalized file directly, so that its content is never on disk unencrypted.
+
+    :raises OSError:
+    """
+    path = name + name_suffixes(codec)
+    target = durable_file.open_file(os.path.join(directory, path), os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode=0o640)
+    try:
+        writer = Writer(target, codec)
+        writer.write(content)
+        writer.close()
+        os.fsync(target)
+    finally:
+        os.close(target)
+    return File(path, writer.stored_size, writer.stored_sha256)
+
+
 def _finalize_file(directory: str, path: str, codec: FileCodec, read: Read) -> File:
     ending = name_suffixes(codec)
     name = os.path.relpath(path, directory) + ending

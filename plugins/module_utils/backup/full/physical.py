@@ -10,8 +10,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import shutil
-import subprocess
-from typing import Optional, Union
+from typing import Union
 
 from ...clone.copy import CloneLogin, PreparedClone, finish, follow, from_donor, prepare
 from ...clone.facts import read_clone_facts
@@ -20,12 +19,12 @@ from ...errors import HaError, defect
 from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
-from ..manifest import SETTINGS
-from ..programs import find
+from .. import tablespace_keyring
+from ..manifest import SETTINGS, File
 from ..scratch_mysqld import RESTART, ScratchMysqld
-from . import table_checksums, write_back
+from . import finalize, table_checksums, write_back
 from .backup_job import BackupJob, BackupResult
-from .tool_process import ToolProcess
+from .plan import SET_KEY
 
 DATA = "data"
 _PLUGIN = "--plugin-load-add=mysql_clone.so"
@@ -55,12 +54,30 @@ def clone_backup(job: BackupJob) -> BackupResult:
             with write_back.flush_in_background(data, job.codec):
                 _clone(job, source, server)
             reach("backup:cloned")
-            copied = _check(job, server)
+            copied = read_copy(job, server)
             server.stop(within=job.timeouts.start)
+            keyring = _store_keyring(job, server)
     finally:
         source.close()
-    _remove_instance_files(data)
-    return copied
+    remove_instance_files(data)
+    return dataclasses.replace(copied, files=keyring)
+
+
+def _store_keyring(job: BackupJob, server: ScratchMysqld) -> tuple[File, ...]:
+    """Add the master key to the backup, if there is one. CLONE has encrypted the tablespace keys with it.
+
+    :raises HaError: ``stored_key_missing``: a tablespace was encrypted after the backup was planned.
+    """
+    keys = tablespace_keyring.read_keys(server.keyring_directory)
+    if not keys:
+        return ()
+    if job.codec.key is None:
+        raise HaError(
+            "stored_key_missing",
+            f"the copy of {job.source.name} has encrypted tablespaces, and their master key is only stored encrypted",
+            next_step=SET_KEY,
+        )
+    return (finalize.store(job.directory, tablespace_keyring.KEYRING, keys, job.codec),)
 
 
 def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
@@ -119,67 +136,8 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         )
 
 
-def xtrabackup_throttle(mib_per_second: Optional[int]) -> list[str]:
-    """Return the option for a bandwidth limit. It counts chunks of 10 MiB per second, so that is the lowest limit."""
-    return [f"--throttle={max(mib_per_second // 10, 1)}"] if mib_per_second else []
-
-
-def xtrabackup(job: BackupJob) -> BackupResult:
-    """Take a backup with Percona XtraBackup on the source's host: copy, prepare, and start it once like a clone.
-
-    Written from its documentation and never run.
-
-    :raises HaError: ``backup_program_failed``, ``backup_program_missing``, ``own_server_failed``.
-    """
-    within = job.timeouts.statement
-    data = os.path.join(job.directory, DATA)
-    source = job.connect()
-    try:
-        variables = read_clone_facts(source, job.login.user, within=within).variables
-    finally:
-        source.close()
-    mysqld = find("mysqld")
-    if not mysqld:
-        raise HaError(
-            "backup_program_missing",
-            "cannot check the copy: mysqld is not installed on this host",
-            next_step="Run this on the source's host.",
-        )
-    limits = xtrabackup_throttle(job.throttle.data)
-    for what, arguments in (
-        ("copying", ["--backup", f"--datadir={variables['datadir']}", f"--parallel={job.readers}", *limits]),
-        ("preparing the copy", ["--prepare"]),
-    ):
-        job.report_progress(f"xtrabackup is {what}")
-        program = ToolProcess(job, [*arguments, f"--target-dir={data}"], 0, out=subprocess.DEVNULL)
-        try:
-            program.start()
-            program.wait_for_success()
-        finally:
-            program.close()
-    with open(os.path.join(data, "xtrabackup_binlog_info"), encoding="utf-8") as file:
-        gtids = parse_binlog_info(file.read())
-    with ScratchMysqld(mysqld, data, {name: variables[name] for name in SETTINGS}) as server:
-        server.start("--skip-grant-tables")
-        session = server.session(start_within=job.timeouts.start)
-        executed = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
-        if gtids - executed:
-            # The source had recorded the last GTIDs only in its binlog.
-            session.execute("SET GLOBAL gtid_purged = %s", (f"+{gtids - executed}",), within=within)
-        session.execute("RESET REPLICA ALL", within=within)
-        session.close()
-        copied = _check(job, server)
-        server.stop(within=job.timeouts.start)
-    _remove_instance_files(data)
-    return copied
-
-
-def parse_binlog_info(text: str) -> GtidSet:
-    """Parse the GTID set of ``xtrabackup_binlog_info``: file, position and set, which may span several lines."""
-    return GtidSet.parse("".join(text.split("\t", 2)[2:]).replace("\n", ""))
-
-
-def _check(job: BackupJob, server: ScratchMysqld) -> BackupResult:
+def read_copy(job: BackupJob, server: ScratchMysqld) -> BackupResult:
+    """Read the GTID set and every table of the running copy."""
     within = job.timeouts.statement
     sessions = [server.session(start_within=job.timeouts.start) for _reader in range(job.readers)]
     try:
@@ -197,7 +155,7 @@ def _check(job: BackupJob, server: ScratchMysqld) -> BackupResult:
             session.close()
 
 
-def _remove_instance_files(data: str) -> None:
+def remove_instance_files(data: str) -> None:
     for name in os.listdir(data):
         if name in _INSTANCE_FILES or name.endswith(".pem") or "-relay-bin." in name:
             path = os.path.join(data, name)

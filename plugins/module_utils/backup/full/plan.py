@@ -28,6 +28,7 @@ PROGRAMS: Mapping[str, str] = {
     XTRABACKUP: "xtrabackup",
 }
 """The program that each method needs on the backup host."""
+SET_KEY = "Set mysql_ha_backup_key and backup_key_file, and run the playbook backup (docs/backup-encryption.md)."
 BUSY = 16
 """A primary with more running statements than this is not chosen as the source."""
 
@@ -51,12 +52,14 @@ class BackupHost:
     :param free: free bytes on the repository's file system.
     :param owner: the repository's owner, if that is not the current user.
     :param source: the server_uuid of the server whose data directory is on this host, or empty.
+    :param keyring: its mysqld has ``component_keyring_file``.
     """
 
     program: Program
     free: int
     owner: str = ""
     source: str = ""
+    keyring: bool = True
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,6 +68,7 @@ class SourceFacts:
 
     :param late: it did not apply the primary's transactions within ``catch_up_timeout``.
     :param at_work: the number of running statements.
+    :param may_reload: our account has the privilege RELOAD.
     :param unknown: why the facts could not be read.
     """
 
@@ -72,15 +76,26 @@ class SourceFacts:
     late: bool = False
     at_work: int = 0
     unknown: Optional[Reason] = None
+    may_reload: bool = True
 
 
 @dataclasses.dataclass(frozen=True)
 class BackupOptions:
-    """The options that affect the plan. ``source``: empty to choose one automatically."""
+    """The options that affect the plan. ``source``: empty to choose one automatically.
+
+    ``encrypt``: the repository has an encryption key. ``import_from``: a directory that XtraBackup has prepared.
+    """
 
     method: str = CLONE
     source: str = ""
     compress: bool = False
+    encrypt: bool = False
+    import_from: str = ""
+
+    @property
+    def program(self) -> str:
+        """Return the name of the program that this host needs."""
+        return PROGRAMS[CLONE if self.import_from else self.method]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,6 +108,7 @@ class BackupPlan:
     program: Program
     warnings: tuple[str, ...] = ()
     passed_over: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    needs_keyring: bool = False
 
     @property
     def sentence(self) -> str:
@@ -121,7 +137,12 @@ def decide(
         warnings.append(f"{chosen} did not catch up with the primary in time: the backup contains what it had applied")
     if checks.primary is None:
         warnings.append("the primary is unknown or unreachable: the source's replication lag is unknown")
-    return BackupPlan(options.method, chosen, sources[chosen].clone.data, host.program, tuple(warnings), rejected)
+    facts = sources[chosen].clone
+    if facts.encrypted and not options.encrypt:
+        warnings.append(f"{chosen} has encrypted tablespaces, but this dump stores their rows unencrypted. {SET_KEY}")
+    return BackupPlan(
+        options.method, chosen, facts.data, host.program, tuple(warnings), rejected, bool(facts.encrypted)
+    )
 
 
 _MYSQLPUMP_REFUSAL = Reason(
@@ -150,12 +171,17 @@ class _Checks:
         self.primary_name = name or ""
         self.primary: Optional[ServerState] = observation.states.get(self.primary_name)
 
+    @property
+    def _installed_like(self) -> str:
+        """Return the method whose program this host needs."""
+        return CLONE if self.options.import_from else self.options.method
+
     def candidates(self) -> list[ServerState]:
         """Return the reachable candidate sources, best first."""
         states = self.observation.states
         if self.options.source:
             return [states[self.options.source]] if self.options.source in states else []
-        if self.options.method == XTRABACKUP and self.host.source:
+        if self.options.program == XTRABACKUP and self.host.source:
             return [state for state in states.values() if state.server_uuid == self.host.source]
 
         def order(state: ServerState) -> tuple[bool, bool, bool, str]:
@@ -210,15 +236,17 @@ class _Checks:
         if not program.path:
             yield _reason(
                 "backup_program_missing",
-                f"the method {method} needs {PROGRAMS[method]}, which is not installed on this host",
-                f"Install it, or set program to its path. {_INSTALL_HINT[method]}",
-                program=PROGRAMS[method],
+                f"the method {method} needs {self.options.program}, which is not installed on this host",
+                f"Install it, or set program to its path. {_INSTALL_HINT[self._installed_like]}",
+                program=self.options.program,
             )
         if source not in self.observation.states:
             return
         state, needed = self.observation.states[source], self._needed(source)
         if program.path:
             yield from self._program(program, state)
+        if self.sources[source].clone.encrypted:
+            yield from self._encrypted_tablespaces(source)
         if host.free < needed:
             yield _reason(
                 "disk_space_short",
@@ -229,6 +257,30 @@ class _Checks:
                 needed=needed,
             )
 
+    def _encrypted_tablespaces(self, source: str) -> Iterator[Reason]:
+        method, has = self.options.method, f"{source} has encrypted tablespaces"
+        if method == XTRABACKUP:
+            yield _reason(
+                "keyring_missing",
+                f"{has}, and a copy by xtrabackup would lack their keys",
+                "Use the method clone.",
+                member=source,
+            )
+        if method == CLONE and not self.options.encrypt:
+            yield _reason(
+                "stored_key_missing",
+                f"{has}, and without an encryption key their master key would be stored unencrypted next to them",
+                SET_KEY,
+                member=source,
+            )
+        if method == CLONE and self.host.program.path and not self.host.keyring:
+            yield _reason(
+                "keyring_missing",
+                f"{has}, and {self.host.program.path} on this host was installed without component_keyring_file",
+                "Install the complete MySQL server package on this host.",
+                member=source,
+            )
+
     def _needed(self, source: str) -> int:
         data = self.sources[source].clone.data
         if self.options.method == MYSQLDUMP and self.options.compress:
@@ -237,7 +289,7 @@ class _Checks:
         return int(data * (1 + MARGIN)) + (SPARE if self.options.method == CLONE else 0)
 
     def _program(self, program: Program, state: ServerState) -> Iterator[Reason]:
-        method = self.options.method
+        method = self._installed_like
         evidence = {"program": program.path, "version": program.version, "server": state.version}
         program_version, server_version = version_tuple(program.version), version_tuple(state.version)
         if program.error:
@@ -283,7 +335,7 @@ class _Checks:
             yield _reason(
                 "not_on_donors_host",
                 f"xtrabackup reads the data files of {state.name}, which are not on this host",
-                "Run it on that host, into a directory that the backup host fetches, or use the method clone.",
+                "Run it on that host, or import its copy here (import_from), or use the method clone.",
                 member=state.name,
             )
 
@@ -330,6 +382,13 @@ class _Checks:
             )
         if self.options.method == CLONE:
             yield from self._donor(name, facts.clone)
+        if self.options.program == XTRABACKUP and not facts.may_reload:
+            yield _reason(
+                "privilege_missing",
+                f"{name}: the account lacks RELOAD, which xtrabackup needs after it has copied the data",
+                "Log in with an account of the duty xtrabackup (module mysql_account).",
+                member=name,
+            )
 
     def _replica(self, state: ServerState) -> Iterator[Reason]:
         name = state.name
@@ -399,15 +458,6 @@ class _Checks:
                 f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
                 "Set it to at least 2M on that server, also in its configuration file.",
                 member=name,
-            )
-        if facts.encrypted:
-            yield _reason(
-                "keyring_missing",
-                f"{facts.encrypted} tablespaces of {name} are encrypted, and the temporary mysqld on the backup host"
-                " has no keyring",
-                "Use mydumper or mysqldump, and encrypt the repository.",
-                member=name,
-                encrypted=facts.encrypted,
             )
 
 

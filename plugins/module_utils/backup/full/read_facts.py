@@ -7,6 +7,7 @@ import contextlib
 import grp
 import os
 import pwd
+import re
 from typing import Iterable, Optional
 
 from ...clone.facts import read_clone_facts, server_uuid_of
@@ -17,6 +18,8 @@ from ...server.session import Session
 from ...server.state import Observation
 from ...topology.diagnose import primary_of_record
 from ...topology.observe import Members
+from .. import tablespace_keyring
+from ..manifest import CLONE
 from ..programs import program_of
 from ..repository import FULL, shared
 from .plan import PROGRAMS, BackupHost, Program, SourceFacts
@@ -26,6 +29,7 @@ _RUNNING_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
     f" AND {CLIENT_THREADS}"
 )
+_RELOAD = re.compile(r"GRANT [A-Z_, ]*\b(RELOAD|ALL PRIVILEGES)\b[A-Z_, ]* ON \*\.\* ")
 
 
 def read_sources(
@@ -47,6 +51,11 @@ def read_sources(
             read_clone_facts(session, members.login.user, within=within),
             late=late,
             at_work=int(session.one(_RUNNING_STATEMENTS, within=within)["number"]),
+            may_reload=any(
+                _RELOAD.match(str(grant))
+                for row in session.query("SHOW GRANTS", within=within)
+                for grant in row.values()
+            ),
         )
 
     within_all = 3 * within + catch_up_timeout
@@ -70,20 +79,23 @@ def _unreachable_reason(name: str, error: Optional[HaError], within: float) -> R
     return Reason(error.code, error.message, error.evidence, error.next_step)
 
 
-def read_backup_host(directory: str, method: str, program: str, data: Iterable[str]) -> BackupHost:
+def read_backup_host(directory: str, name: str, program: str, data: Iterable[str]) -> BackupHost:
     """Read the facts of the backup host.
 
+    :param name: the program that is needed; ``program``: its path, if that was given.
     :param data: the data directories that the servers report; some may be on this host.
     """
     existing = directory
     while not os.path.isdir(existing):
         existing = os.path.dirname(existing) or "/"
     filesystem = os.statvfs(existing)
+    found = Program(*program_of(name, program))
     return BackupHost(
-        Program(*program_of(PROGRAMS[method], program)),
+        found,
         filesystem.f_bavail * filesystem.f_frsize,
         owner=_other_writer(directory) if existing == directory else "",
         source=next(filter(None, map(server_uuid_of, filter(None, data))), ""),
+        keyring=name != PROGRAMS[CLONE] or tablespace_keyring.is_available(found.path),
     )
 
 

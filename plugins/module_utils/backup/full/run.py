@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import os
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
@@ -26,16 +27,16 @@ from .. import background, manifest
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
-from . import finalize, logical, physical, read_facts, store_xa
+from . import finalize, logical, physical, read_facts, store_xa, xtrabackup
 from .backup_job import BackupJob, BackupResult, Timeouts
-from .plan import MYSQLPUMP, PROGRAMS, BackupHost, BackupOptions, BackupPlan, Program, decide
+from .plan import MYSQLPUMP, BackupHost, BackupOptions, BackupPlan, Program, decide
 
 _EVENTS_WITHIN = 5.0
 _METHODS: Mapping[str, Callable[[BackupJob], BackupResult]] = {
     CLONE: physical.clone_backup,
     MYDUMPER: logical.mydumper,
     MYSQLDUMP: logical.mysqldump,
-    XTRABACKUP: physical.xtrabackup,
+    XTRABACKUP: xtrabackup.take,
 }
 
 
@@ -68,8 +69,9 @@ def plan(members: Members, request: Request) -> BackupPlan:
 
     :raises HaError: the backup is refused; the evidence has all reasons.
     """
-    method = request.options.method
-    if method == MYSQLPUMP:
+    if request.options.import_from:
+        xtrabackup.inspect_copy(request.options.import_from)
+    if request.options.method == MYSQLPUMP:
         # Refused regardless of the servers' state.
         verdict = decide(request.options, members.observe([]), {}, BackupHost(Program(), 0))
     else:
@@ -79,8 +81,9 @@ def plan(members: Members, request: Request) -> BackupPlan:
             members, observation, within=within, catch_up_timeout=request.catch_up_timeout
         )
         data = (source.clone.variables.get("datadir", "") for source in sources.values())
-        backup_host = read_facts.read_backup_host(request.directory, method, request.program, data)
-        verdict = decide(request.options, observation, sources, backup_host)
+        backup_host = read_facts.read_backup_host(request.directory, request.options.program, request.program, data)
+        options = dataclasses.replace(request.options, encrypt=request.key is not None)
+        verdict = decide(options, observation, sources, backup_host)
     if isinstance(verdict, Refusal):
         raise verdict.as_error()
     return verdict
@@ -119,10 +122,18 @@ def _execute(
     request: Request,
     report_progress: Callable[[str], None],
 ) -> tuple[BackupPlan, Manifest]:
-    started = time.time()
+    imported = request.options.import_from
+    started = xtrabackup.inspect_copy(imported) if imported else time.time()
+    take = functools.partial(xtrabackup.import_copy, directory=imported) if imported else _METHODS[backup_plan.method]
     source = members.member(backup_plan.source)
     name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(started))}-{backup_plan.method}"
     directory = os.path.join(repository.full, name)
+    if imported and os.path.exists(directory):
+        raise HaError(
+            "import_unusable",
+            f"{imported} is already in the repository, as {name}",
+            next_step="Nothing needs to be done.",
+        )
     codec = FileCodec(request.key, request.options.compress)
     settings = ", ".join(f"@@GLOBAL.{name} AS {name}" for name in manifest.SETTINGS)
     server_facts = members.session(source.name).one(
@@ -136,7 +147,7 @@ def _execute(
     make_directory(directory)
     try:
         reach("backup:begun")
-        copied = _METHODS[backup_plan.method](
+        copied = take(
             BackupJob(
                 source=source,
                 login=members.login,
@@ -170,13 +181,13 @@ def _execute(
             name=name,
             cluster=repository.cluster,
             method=backup_plan.method,
-            tool=f"{PROGRAMS[backup_plan.method]} {backup_plan.program.version}".strip(),
+            tool=f"{request.options.program} {backup_plan.program.version}".strip(),
             source=source.name,
             server_uuid=str(server_facts["uuid"]),
             server_version=str(server_facts["version"]),
             gtids=copied.gtids,
             started_at=round(started, 3),
-            finished_at=round(time.time(), 3),
+            finished_at=round(started if imported else time.time(), 3),
             size=sum(file.size for file in files),
             data_size=data + copied.data,
             source_size=backup_plan.data,
@@ -186,6 +197,7 @@ def _execute(
             encrypted=codec.key is not None,
             settings={name: str(server_facts[name]) for name in manifest.SETTINGS},
             disabled_events=disabled_events,
+            needs_keyring=backup_plan.needs_keyring,
         )
         durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
     except (HaError, OSError):

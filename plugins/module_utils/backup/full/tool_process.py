@@ -33,12 +33,14 @@ class ToolProcess:
         out: Optional[int] = None,
         begun: str = "",
         groups: str = "",
+        logs_in: bool = True,
     ) -> None:
         """Prepare the command without starting it.
 
         :param out: its stdout, as for ``subprocess``; None sends it to the log.
         :param begun: a regular expression that matches its log once all its sessions are connected.
         :param groups: see ``option_file``.
+        :param logs_in: pass it the option file.
         """
         self._temp_dir = tempfile.mkdtemp(prefix="mysql-backup-")
         options = self.file("login.cnf", option_file(job.login, job.source.host, job.source.port, groups))
@@ -46,7 +48,7 @@ class ToolProcess:
         self.snapshots = snapshots
         self._begun = re.compile(begun)
         self._path = job.program
-        self._command = [job.program, f"--defaults-file={options}", *arguments]
+        self._command = [job.program, *([f"--defaults-file={options}"] if logs_in else []), *arguments]
         self._out = out
         self._process: subprocess.Popen[bytes] | None = None
 

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""MySQL's keyring, which holds the master keys of encrypted tablespaces, and the files of its file component."""
+
+from __future__ import annotations
+
+import functools
+import json
+import os
+import re
+import subprocess
+from typing import Mapping
+
+COMPONENT = "component_keyring_file"
+MANIFEST = json.dumps({"components": f"file://{COMPONENT}"})
+"""The content of ``mysqld.my``."""
+
+ACTIVE = """SELECT MAX(IF(STATUS_KEY = 'Component_name', STATUS_VALUE, NULL)) AS name
+        FROM performance_schema.keyring_component_status
+        HAVING SUM(STATUS_KEY = 'Component_status' AND STATUS_VALUE = 'Active')
+    UNION ALL SELECT PLUGIN_NAME FROM information_schema.PLUGINS
+        WHERE PLUGIN_TYPE = 'KEYRING' AND PLUGIN_STATUS = 'ACTIVE'"""
+"""The names of the active keyring components and plugins."""
+FILE = "SELECT STATUS_VALUE AS path FROM performance_schema.keyring_component_status WHERE STATUS_KEY = 'Data_file'"
+
+_DIRECTORIES = ("basedir", "character-sets-dir", "lc-messages-dir", "plugin-dir")
+_HELP_WITHIN = 60.0
+
+
+def has_manifest(mysqld: str) -> bool:
+    """Return whether there is a manifest next to this mysqld, or next to a link to it at the packages' paths."""
+    return any(os.path.exists(f"{path}.my") for path in (mysqld, "/usr/sbin/mysqld", "/usr/libexec/mysqld"))
+
+
+def configuration(path: str) -> str:
+    """Return the content of ``component_keyring_file.cnf`` for the keyring file at ``path``."""
+    return json.dumps({"path": path, "read_only": False}, ensure_ascii=False)
+
+
+@functools.cache
+def installation(mysqld: str, options: tuple[str, ...] = ()) -> Mapping[str, str]:
+    """Return the directories that mysqld derives from its own path and ``options``; empty if it cannot be run."""
+    try:
+        done = subprocess.run(
+            [mysqld, "--no-defaults", *options, "--verbose", "--help"],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=_HELP_WITHIN,
+            check=False,
+        )
+    except (OSError, subprocess.TimeoutExpired):
+        return {}
+    return dict(re.findall(rf"(?m)^({'|'.join(_DIRECTORIES)}) +(/.*)$", done.stdout))

@@ -1,0 +1,39 @@
+---
+# Configures component_keyring_file. mysqld loads it at its next start.
+- name: Keyring | Look for an existing keyring
+  ansible.builtin.command:
+    argv: >-
+      {{ __server_run_module + [__server_package ~ '.server.keyring_precheck', '--mysqld', __server_mysqld,
+           '--path', __server_keyring_file, '--datadir', __server_datadir, '--socket', server_socket, '--']
+         + __server_print_defaults.stdout.splitlines() | select('match', __server_installation_options ~ '|--early[-_]plugin') | list }}
+  register: __server_keyring_found
+  changed_when: false
+  check_mode: false
+
+- name: Keyring | Check that the server keeps its keys
+  ansible.builtin.assert:
+    that: __server_keyring.problems | length == 0
+    fail_msg: "MySQL on {{ inventory_hostname }}: {{ __server_keyring.problems | join(' ') }} The keyring was not changed."
+    quiet: true
+
+- name: Keyring | Create the directory
+  ansible.builtin.file:
+    path: "{{ __server_keyring_file | dirname }}"
+    state: directory
+    owner: mysql
+    group: mysql
+    mode: "0750"
+
+# The unit does not start without it: mysqld would create an empty one, for example on an unmounted disk.
+- name: Keyring | Create an empty keyring file
+  ansible.builtin.copy:
+    content: ""
+    dest: "{{ __server_keyring_file }}"
+    force: false
+    owner: mysql
+    group: mysql
+    mode: "0600"
+
+- name: Keyring | Install the component's configuration and the manifest
+  lossless.mysql_ha.mysql_host_files:
+    files: "{{ __server_keyring.files | map('combine', {'owner': 'root', 'group': 'root', 'mode': '0644'}) | list }}"
