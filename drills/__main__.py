@@ -23,6 +23,7 @@ from drills.distance import run as distance
 from drills.errors import DrillError
 from drills.group import run as group
 from drills.large import MEGABYTES
+from drills.lifecycle import run as lifecycle
 from drills.read_replicas import run as read_replicas
 from drills.reconcile import run as reconcile
 from drills.reconcile.cases import CASES, Options
@@ -109,6 +110,8 @@ def parser() -> argparse.ArgumentParser:
         disaster_parser.add_argument(
             "--mutant", choices=disaster.mutants_of(name), default="", help="inject a defect: the drill must fail"
         )
+    for name, (description, _cases) in lifecycle.DRILLS.items():
+        commands.add_parser(name, help=description).add_argument("--seed", type=int, help="default: random, printed")
     for name, (description, events) in unattended.DRILLS.items():
         if name in unattended.ALONE:
             commands.add_parser(name, help=events[name].description)
@@ -219,6 +222,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return group.run(options.command, options.cases, options.mutant)
         if options.command in disaster.DRILLS:
             return disaster.run(options.command, options.cases, seed, options.mutant)
+        if options.command in lifecycle.DRILLS:
+            return lifecycle.run(options.command, seed)
         if options.command in distance.DRILLS:
             return distance.run(options.command, options.cases, options.mutant)
         cluster = Cluster.open()

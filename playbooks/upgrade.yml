@@ -1,6 +1,8 @@
 ---
-# Rolling upgrade to the latest release of the series, without stopping writes: the replicas one at a time, a
-# switchover, then the former primary. Safe to run again: it resumes where it stopped. Variable: mysql_ha_upgrade_tasks.
+# Rolling upgrade without stopping writes: the replicas one at a time, a switchover, the former primary, then the backup
+# host. Safe to run again: it resumes where it stopped. See docs/upgrade.md.
+#   (no variable)                       to the latest release of the installed series
+#   -e mysql_ha_upgrade_series=8.4      to that series, after compatibility checks and a verified backup
 - name: Load the inventory variables
   hosts: all
   gather_facts: false
@@ -36,6 +38,17 @@
           to the inventory first. Nothing was changed.
         quiet: true
 
+    - name: Check that a backup can be taken before an upgrade that cannot be rolled back
+      run_once: true
+      ansible.builtin.assert:
+        that: query('lossless.mysql_ha.hosts', 'backup', optional=true) | length > 0
+        fail_msg: >-
+          An upgrade to another series cannot be rolled back, and the inventory has no backup host. Deploy one with the
+          playbook lossless.mysql_ha.backup, or take a backup yourself and add -e mysql_ha_upgrade_backup=false.
+          Nothing was changed.
+        quiet: true
+      when: query('lossless.mysql_ha.value', 'mysql_ha_upgrade_series', 'mysql_ha_upgrade_backup') is all
+
     - name: Schedule the primary last
       ansible.builtin.add_host:
         name: "{{ upgrade_topology.primary }}"
@@ -48,16 +61,50 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Read the installed and the available release
+    - name: Check the server, and read the installed and the available release
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
-        tasks_from: upgrade_look
+        tasks_from: upgrade_check
 
     - name: Show the planned upgrade
       ansible.builtin.debug:
         msg: >-
           {{ 'mysql_ha_upgrade_tasks determines the release' if lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks')
           else ('will upgrade to ' ~ server_upgrade_release) if server_upgrade_due | bool else 'the latest release is installed' }}
+
+- name: Take and verify a backup before an upgrade to another series
+  hosts: &backup_hosts "{{ query('lossless.mysql_ha.hosts', 'backup', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars_files: [vars/connection.yml]
+  tasks:
+    - name: Skip this for a release of the same series
+      ansible.builtin.meta: end_play
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') == ''
+
+    - name: Check that the backup host can get the new release
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: upgrade
+      vars:
+        backup_upgrade_step: upgrade_look
+
+    # Once a server is upgraded, an earlier run has done this.
+    - name: Take and verify a backup
+      when:
+        - lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_backup') and not ansible_check_mode
+        - query('lossless.mysql_ha.hosts', 'database') | map('extract', hostvars, 'server_upgrade_due') | map('bool') is all
+      block:
+        - name: Take a full backup
+          ansible.builtin.include_role:
+            name: lossless.mysql_ha.backup
+            tasks_from: take_full
+
+        - name: Verify the backup
+          ansible.builtin.include_tasks: tasks/verify_backup.yml
+          vars:
+            verified_backup: "{{ backup_taken }}"
 
 - name: Upgrade the replicas, one at a time
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | join(',') }},!upgraded_last"
@@ -99,6 +146,37 @@
   tasks:
     - name: Upgrade the last server
       ansible.builtin.include_tasks: tasks/upgrade_one.yml
+
+- name: Update the accounts, whose privileges differ between series
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Update the accounts
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.server
+        tasks_from: accounts_only
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') != ''
+
+# A clone backup needs a mysqld of the servers' series that is not older than theirs.
+- name: Upgrade the backup host
+  hosts: *backup_hosts
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Upgrade the MySQL programs
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: upgrade
+      vars:
+        backup_upgrade_step: upgrade_install
+
+    - name: Start the first full backup of the new series
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: start_full
+      when: query('lossless.mysql_ha.value', 'mysql_ha_upgrade_series', 'mysql_ha_upgrade_backup') is all
 
 - name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -51,9 +51,17 @@ def mutants_of(scenario: str) -> list[str]:
     return [name for name, mutant in MUTANTS.items() if mutant.drill == scenario]
 
 
-def run(scenario: str, cases: Sequence[str], seed: int, mutant: str = "") -> int:
+def run(
+    scenario: str,
+    cases: Sequence[str],
+    seed: int,
+    mutant: str = "",
+    *,
+    drills: Mapping[str, Drill] = DRILLS,
+    titles: Mapping[str, str] = judge.TITLES,
+) -> int:
     """Run a drill and return the exit status: 0 if all checks pass."""
-    drill, began_at = DRILLS[scenario], time.time()
+    drill, began_at = drills[scenario], time.time()
     asked, rounds, version = list(cases or list(drill.cases)[:1]), [], ""
     log_progress(f"{scenario}: seed {seed}")
     for name in asked:
@@ -61,12 +69,12 @@ def run(scenario: str, cases: Sequence[str], seed: int, mutant: str = "") -> int
         shutil.rmtree(directory, ignore_errors=True)
         stage = Stage(InnoDBCluster.open() if name == GROUP_CASE else _semi_sync(), directory, seed, mutant)
         version = stage.hosts.sql(stage.servers.primary(), "SELECT VERSION()")
-        rounds.append(run_case(name, functools.partial(_round, stage, drill.cases[name]), judge.TITLES))
+        rounds.append(run_case(name, functools.partial(_round, stage, drill.cases[name]), titles))
         if any(each["name"] == "round" for each in rounds[-1]["checks"]):
             break  # the next case would not start from a healthy cluster
     return write_report(
         rounds,
-        judge.TITLES,
+        titles,
         scenario=scenario,
         description=drill.description,
         asked=asked,

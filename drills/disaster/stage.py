@@ -19,6 +19,7 @@ from drills.disaster.judge import History, Write
 from harness.archive import CONFIGURATION, COPIES, Archive
 from harness.backup_host import HOST
 from harness.cluster import Cluster
+from harness.hosts import KILLED
 from harness.innodb_cluster import InnoDBCluster
 from harness.manager import APPLICATION_HOST, CONTROL_HOST, Manager
 from harness.playbooks import Playbooks, Run
@@ -180,6 +181,25 @@ class Stage:
         if isinstance(self.cluster, Cluster):
             yield self.is_monitored(servers)
         yield self.archives(servers)
+
+    def fail_over(self, load: Load, kept: History) -> Iterator[Check]:
+        """Crash the primary, and check the failover and the rejoin."""
+        primary = self.servers.primary()
+        uuid = self.servers.uuids()[primary]
+
+        def resumes() -> Check:
+            load.wait(without=[uuid])
+            return check("failover", [], f"writes resumed without {primary}")
+
+        log_progress(f"killing mysqld on {primary}")
+        self.hosts.kill(primary)
+        try:
+            resumed = attempt("failover", resumes)
+        finally:
+            self.hosts.heal(primary, KILLED)
+        yield resumed
+        yield settled("replicated", self.servers.problems, f"{primary} has rejoined")
+        yield self.has_rows("failover", load, kept)
 
     def archives(self, servers: Servers) -> Check:
         def streams() -> Check:

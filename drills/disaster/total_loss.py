@@ -9,9 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 from drills.comeback.judge import Check, check
 from drills.disaster import judge
 from drills.disaster.application import Load
-from drills.disaster.judge import History, Kept
-from drills.disaster.stage import RESTORE, Stage, attempt, settled
-from harness.hosts import KILLED
+from drills.disaster.judge import Kept
+from drills.disaster.stage import RESTORE, Stage
 from harness.progress import log_progress
 
 _STATUS_SECONDS = 3.0
@@ -58,7 +57,7 @@ def _total_loss(stage: Stage, *, kills: bool) -> Iterator[Check]:
             yield stage.has_rows("repeated", load, kept)
         yield from stage.restored(servers, old)
 
-        yield from _fail_over(stage, load, kept)
+        yield from stage.fail_over(load, kept)
         until = stage.moment(load)
         yield stage.archives(servers)
         yield stage.copy_has_rows(
@@ -109,22 +108,3 @@ def _after(happened: Callable[[], object], delay: float) -> Callable[[], bool]:
         return time.monotonic() >= due
 
     return reached
-
-
-def _fail_over(stage: Stage, load: Load, kept: History) -> Iterator[Check]:
-    primary = stage.servers.primary()
-    uuid = stage.servers.uuids()[primary]
-
-    def resumes() -> Check:
-        load.wait(without=[uuid])
-        return check("failover", [], f"writes resumed without {primary}")
-
-    log_progress(f"killing mysqld on {primary}")
-    stage.hosts.kill(primary)
-    try:
-        resumed = attempt("failover", resumes)
-    finally:
-        stage.hosts.heal(primary, KILLED)
-    yield resumed
-    yield settled("replicated", stage.servers.problems, f"{primary} has rejoined")
-    yield stage.has_rows("failover", load, kept)

@@ -98,7 +98,13 @@ argument_specs:
         type: str
   upgrade:
     short_description: Upgrade to the latest release of the MySQL series
-    options: {}
+    options:
+      mysql_ha_upgrade_series:
+        description: The series to upgrade to, 8.4 or 9.7; empty keeps the installed one
+        type: str
+      mysql_ha_upgrade_accept:
+        description: The codes of the failed checks that you accept
+        type: str
   change_passwords:
     short_description: Rotate the passwords to those in the credential
     options: {}

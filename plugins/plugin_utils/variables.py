@@ -224,6 +224,9 @@ VARIABLES: Mapping[str, Variable] = {
         values.one_of("distribution", "mysql_repository", "percona_repository", "present"), "distribution"
     ),
     "mysql_ha_upgrade_tasks": Variable(values.absolute),
+    "mysql_ha_upgrade_series": Variable(lambda value: values.one_of("8.4", "9.7")(values.label(value))),
+    "mysql_ha_upgrade_accept": Variable(values.names(), []),
+    "mysql_ha_upgrade_backup": Variable(values.yes_no, True),
     "mysql_ha_keyring": Variable(values.one_of("present", "file"), "present"),
     "mysql_ha_unit": Variable(values.text, "mysql"),
     "mysql_ha_socket": Variable(values.absolute, "/run/mysqld/mysqld.sock"),

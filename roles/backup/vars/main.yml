@@ -130,3 +130,7 @@ __backup_against: >-
   {%- endfor -%}
   {{ found }}
 __backup_oldest_rclone: "1.60"
+__backup_programs: "{{ __backup_needed | difference(['mydumper']) }}"
+__backup_changes_series: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') != '' }}"
+# Custom tasks for a release of the same series were written for database hosts only.
+__backup_upgrade_tasks: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks') if __backup_changes_series else '' }}"

@@ -1,7 +1,7 @@
 ---
-# Entry point: upgrades a replica to the latest release of its series and restores its replication state.
+# Entry point: upgrades a replica to the latest release of its series, or of the named one, and restores its replication state.
 - name: Upgrade | Check for a new release
-  ansible.builtin.include_tasks: upgrade_look.yml
+  ansible.builtin.include_tasks: upgrade_check.yml
 
 - name: Upgrade | Upgrade this server
   when: server_upgrade_due | bool
@@ -21,31 +21,13 @@
       ansible.builtin.set_fact:
         __server_before: "{{ __server_status }}"
 
-    # The packages stop the server through its unit, and start it again.
-    - name: Upgrade | Upgrade the packages on Debian and Ubuntu
-      ansible.builtin.apt:
-        name: "{{ lookup('lossless.mysql_ha.value', 'server_packages') }}"
-        state: latest
-        only_upgrade: true
-        install_recommends: false
-      when: ansible_facts.os_family == 'Debian' and not server_upgrade_tasks
+    - name: Upgrade | Install the new release
+      ansible.builtin.include_tasks: upgrade_install.yml
 
-    # Ansible's module is not used; see packages_missing.yml. dnf skips packages that are up to date.
-    - name: Upgrade | Upgrade the packages on the RHEL family
-      ansible.builtin.command:
-        argv: "{{ ['dnf', '--assumeyes', 'upgrade'] + lookup('lossless.mysql_ha.value', 'server_packages') }}"
-      changed_when: true
-      when: ansible_facts.os_family == 'RedHat' and not server_upgrade_tasks
-
-    - name: Upgrade | Run the custom upgrade tasks
-      ansible.builtin.include_tasks: "{{ server_upgrade_tasks }}"
-      when: server_upgrade_tasks | length > 0
-
-    - name: Upgrade | Read the host again
-      ansible.builtin.include_tasks: host.yml
-
-    - name: Upgrade | Detect the newly installed release
-      ansible.builtin.include_tasks: installed.yml
+    # An unpacked release has a plugin directory of its own.
+    - name: Upgrade | Configure the keyring for the new release
+      ansible.builtin.include_tasks: keyring.yml
+      when: __server_has_keyring
 
     - name: Upgrade | Start mysqld
       ansible.builtin.systemd_service:

@@ -17,6 +17,21 @@
 - name: Upgrade | Detect the installed release
   ansible.builtin.include_tasks: installed.yml
 
+- name: Upgrade | Switch to the repository of the new series
+  when: __server_upgrade_series != '' and not server_upgrade_tasks and server_install_from is search('_repository$')
+  block:
+    # Otherwise the next run of site would switch it back, and install the old series on a new host.
+    - name: Upgrade | Check that the inventory names the new series
+      ansible.builtin.assert:
+        that: __server_series == __server_upgrade_series
+        fail_msg: >-
+          server_mysql_series is {{ __server_series }} for {{ inventory_hostname }}. Set it to "{{ __server_upgrade_series }}" in
+          the inventory, for the database and backup hosts, and run the playbook again. No server was changed.
+        quiet: true
+
+    - name: Upgrade | Configure the repository
+      ansible.builtin.include_tasks: install_packages.yml
+
 - name: Upgrade | Query the repositories on Debian and Ubuntu
   when: ansible_facts.os_family == 'Debian' and not server_upgrade_tasks
   block:
@@ -66,17 +81,21 @@
 - name: Upgrade | Record whether an upgrade is due, and its release
   ansible.builtin.set_fact:
     server_upgrade_due: >-
-      {{ (server_upgrade_tasks | length > 0) or (__server_offered | trim | length > 0 if ansible_facts.os_family == 'RedHat'
+      {{ __server_compatible.due if __server_compatible.due is defined
+         else (server_upgrade_tasks | length > 0) or (__server_offered | trim | length > 0 if ansible_facts.os_family == 'RedHat'
          else __server_offered is search('(?m)^ +Installed: (.+)\n +Candidate: (?!\1$)')) }}
     server_upgrade_release: "{{ (__server_offered | regex_findall('Candidate: (?:[0-9]+:)?([0-9]+[.][0-9]+[.][0-9]+)') + [__server_version]) | first }}"
   vars:
     __server_offered: "{{ (__server_upgrades if ansible_facts.os_family == 'RedHat' else __server_policy).stdout | default('') }}"
 
-- name: Upgrade | Refuse a different release series
+- name: Upgrade | Refuse a release of another series than expected
   ansible.builtin.assert:
-    that: server_upgrade_release.split('.')[:2] == __server_version.split('.')[:2]
+    that: server_upgrade_release.split('.')[:2] | join('.') == __server_expected_series
     fail_msg: >-
-      Cannot upgrade {{ inventory_hostname }} from MySQL {{ __server_version }} to {{ server_upgrade_release }}: that is
-      a different series, and such an upgrade cannot be rolled back. See "Upgrade MySQL" in docs/maintenance.md. Hold
-      the packages, or use the repository of the installed series.
+      Cannot upgrade {{ inventory_hostname }} from MySQL {{ __server_version }}: its repositories offer
+      {{ server_upgrade_release }}, not a release of {{ __server_expected_series }}.
+      {{ 'Add the repository of that series, or set mysql_ha_upgrade_tasks.' if __server_upgrade_series else
+      'An upgrade to another series cannot be rolled back, so name it in mysql_ha_upgrade_series (docs/upgrade.md), or hold the packages.' }}
     quiet: true
+  # Check mode has not switched the repository.
+  when: not server_upgrade_tasks and not (ansible_check_mode and __server_upgrade_series != '')

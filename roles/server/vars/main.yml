@@ -64,6 +64,8 @@ __server_control_hosts: >-
   {{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_control_hosts')) }}
 # Each LTS series has its own repository; the innovation releases share one.
 __server_series: "{{ lookup('lossless.mysql_ha.value', 'server_mysql_series') }}"
+__server_upgrade_series: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') }}"
+__server_expected_series: "{{ __server_upgrade_series or __server_version.split('.')[:2] | join('.') }}"
 __server_mysql_line: "{{ __server_series if __server_series in ['8.0', '8.4', '9.7'] else 'innovation' }}"
 __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' }}"
 

@@ -1,0 +1,34 @@
+"""The lifecycle drills. They use the stage and the runner of the disaster recovery drills."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from drills.disaster import judge
+from drills.disaster import run as disaster
+from drills.lifecycle import encrypted_tables, major_upgrade
+
+DRILLS: Mapping[str, disaster.Drill] = {
+    "major_upgrade": disaster.Drill(
+        "The cluster is upgraded to the next series under load", {"upgraded": major_upgrade.upgraded}
+    ),
+    "encrypted_tables": disaster.Drill(
+        "Encrypted tablespaces are backed up, verified, and restored after the loss of all data and keyrings",
+        {"keyrings_lost": encrypted_tables.keyrings_lost},
+    ),
+}
+TITLES = {
+    **judge.TITLES,
+    "refusal": "The playbook refuses what would fail, and changes nothing",
+    "versions": "Every server and the backup host run the new series",
+    "switchover": "There was one switchover and no failover",
+    "pause": "Writes continued",
+    "verified": "A backup was restored and matches the primary",
+    "rows": "Every acknowledged write is on every member",
+    "encrypted": "The rows are encrypted on disk",
+}
+
+
+def run(scenario: str, seed: int) -> int:
+    """Run a drill and return the exit status: 0 if all checks pass."""
+    return disaster.run(scenario, (), seed, drills=DRILLS, titles=TITLES)

@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Find what would stop a server from starting on a newer series, or would fail there. Pure."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from typing import Iterable, Iterator, Mapping, Sequence
+
+from ..backup.definitions import TABLE, Definition
+from ..refusal import Reason
+from ..server.dialect import version_tuple
+from .series import Series
+
+NATIVE = "mysql_native_password"
+PATH_UNSUPPORTED = "upgrade_path_unsupported"
+"""The only reason that cannot be accepted."""
+_LISTED = 20
+_NO_CLEAN_SHUTDOWN = "2"
+_ON = ("", "1", "on", "force", "force_plus_permanent")
+
+
+@dataclasses.dataclass(frozen=True)
+class Facts:
+    """One server.
+
+    :param options: what ``my_print_defaults mysqld`` prints.
+    :param plugins: the active plugins.
+    :param accounts: the authentication plugin of each account that is not locked.
+    :param float_counters: the FLOAT and DOUBLE columns with AUTO_INCREMENT.
+    :param prefix_partitions: the columns of a PARTITION BY KEY that are indexed by a prefix.
+    """
+
+    version: str
+    options: Sequence[str] = ()
+    plugins: Sequence[str] = ()
+    fast_shutdown: str = "1"
+    accounts: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    definitions: Sequence[Definition] = ()
+    float_counters: Sequence[str] = ()
+    prefix_partitions: Sequence[str] = ()
+
+
+def is_upgraded(version: str, target: Series) -> bool:
+    return version_tuple(version)[:2] == target.number
+
+
+def find_reasons(facts: Facts, target: Series) -> Iterator[Reason]:
+    """Yield every reason against upgrading this server now."""
+    if is_upgraded(facts.version, target):
+        return
+    if not target.oldest <= version_tuple(facts.version)[:2] < target.number:
+        yield Reason(
+            PATH_UNSUPPORTED,
+            f"MySQL {facts.version} cannot be upgraded to {target.name}",
+            {"version": facts.version},
+            "Upgrade from 8.0 to 8.4, and from there to 9.7. There is no downgrade.",
+        )
+        return
+    yield from _configuration(facts, target)
+    yield from _accounts(facts, target)
+    yield from _definitions(facts.definitions, target)
+    yield from _if_any(
+        "upgrade_table_unsupported",
+        "AUTO_INCREMENT on FLOAT or DOUBLE is no longer supported",
+        facts.float_counters,
+        "Change these columns to an integer type.",
+    )
+    yield from _if_any(
+        "upgrade_table_unsupported",
+        "PARTITION BY KEY no longer supports a column that is indexed by a prefix",
+        facts.prefix_partitions,
+        "Partition these tables by their other columns, or index the whole column.",
+    )
+
+
+def _if_any(code: str, problem: str, found: Iterable[str], next_step: str) -> Iterator[Reason]:
+    names = sorted(set(found))
+    if names:
+        more = f" and {len(names) - _LISTED} more" if len(names) > _LISTED else ""
+        yield Reason(code, f"{problem}: {', '.join(names[:_LISTED])}{more}", {"found": names}, next_step)
+
+
+def _options(facts: Facts) -> Iterator[tuple[str, str]]:
+    for line in facts.options:
+        name, _equals, value = line.removeprefix("--").partition("=")
+        yield name.replace("-", "_").lower(), value.lower()
+
+
+def _configuration(facts: Facts, target: Series) -> Iterator[Reason]:
+    # With the prefix loose, mysqld ignores an option that it does not know.
+    names = (name for name, _value in _options(facts))
+    yield from _if_any(
+        "upgrade_option_removed",
+        f"MySQL {target.name} would not start with these options",
+        (name for name in names if re.sub("^(skip|enable|disable|maximum)_", "", name) in target.removed_options),
+        "Remove them from this host's option files, or from server_settings and run site. To keep one until the"
+        " upgrade, prefix it with loose_.",
+    )
+    yield from _if_any(
+        "upgrade_plugin_removed",
+        f"MySQL {target.name} does not have these plugins",
+        (name for name in facts.plugins if name.lower() in target.removed_plugins),
+        "Uninstall them. Move the keys of a keyring plugin to a component first (docs/encrypted-tablespaces.md).",
+    )
+    if facts.fast_shutdown == _NO_CLEAN_SHUTDOWN:
+        yield Reason(
+            "upgrade_needs_clean_shutdown",
+            "with innodb_fast_shutdown=2 the new release would need crash recovery, which an upgrade does not support",
+            {},
+            "Set it to 1.",
+        )
+
+
+def _accounts(facts: Facts, target: Series) -> Iterator[Reason]:
+    options = {name.removeprefix("loose_"): value for name, value in _options(facts)}
+    enabled = target.has_native_password and options.get(NATIVE, "off") in _ON
+    unusable = target.removed_plugins | (set() if enabled else {NATIVE})
+    users = [f"{name} ({plugin})" for name, plugin in facts.accounts.items() if plugin in unusable]
+    if not enabled and NATIVE in options.get("authentication_policy", ""):
+        users.append("the option authentication_policy")
+    keep = f" Or keep the plugin: add loose_{NATIVE}: true to server_settings, and run site."
+    yield from _if_any(
+        "upgrade_authentication_removed",
+        f"these use an authentication plugin that MySQL {target.name} does not load",
+        users,
+        "On the primary: ALTER USER ... IDENTIFIED WITH caching_sha2_password BY 'password'."
+        + (keep if target.has_native_password else ""),
+    )
+
+
+def _definitions(definitions: Sequence[Definition], target: Series) -> Iterator[Reason]:
+    unparsable, names, calls = [], [], []
+    for each in definitions:
+        code, quoted = split_sql(each.statement.decode(errors="replace"), each.sql_mode)
+        bare = set(re.findall(r"(?<![\w$@.])[\w$]+(?![\w$]*\.[\w$`])", code))
+        # MySQL prints the statement of a table itself, in words that it can read.
+        words = bare & target.reserved_words if each.kind != TABLE else set()
+        statements = re.findall(target.removed_syntax, code) if target.removed_syntax else []
+        unparsable += [f"{each.title} ({word})" for word in (*words, *statements)]
+        names += [f"{each.title} ({name})" for name in quoted if name.upper() in target.reserved_words]
+        called = set(re.findall(r"(?<![\w$@.])(\w+) ?\(", code))
+        calls += [f"{each.title} ({name})" for name in called & target.removed_functions]
+    yield from _if_any(
+        "upgrade_syntax_removed",
+        f"MySQL {target.name} would not start, because it cannot parse",
+        unparsable,
+        "Recreate them: put a reserved word into backticks, and use the REPLICA and SOURCE forms of a statement.",
+    )
+    yield from _if_any(
+        "upgrade_function_removed",
+        f"these call a function that MySQL {target.name} does not have built in",
+        calls,
+        "Rewrite them, for example with SHA2(). See docs/upgrade.md.",
+    )
+    yield from _if_any(
+        "upgrade_reserved_word",
+        f"these names are reserved words in MySQL {target.name}, so a query that does not quote them will fail",
+        names,
+        "Rename them, or check that your applications quote them and add -e"
+        " mysql_ha_upgrade_accept=upgrade_reserved_word.",
+    )
+
+
+def split_sql(sql: str, sql_mode: str) -> tuple[str, set[str]]:
+    """Return the statement in upper case without strings, comments and quoted names, and those names."""
+    escape = "" if "NO_BACKSLASH_ESCAPES" in sql_mode else r"\\.|"
+    literal = rf"""'(?:{escape}[^'])*'|"(?:{escape}[^"])*"|/\*(?!!).*?\*/|(?:#|--(?=\s))[^\n]*"""
+    quoted = set()
+
+    def blank(found: re.Match[str]) -> str:
+        if found[0][0] == "`" or (found[0][0] == '"' and "ANSI_QUOTES" in sql_mode):
+            quoted.add(found[0][1:-1])
+            return "``"
+        return " "
+
+    code = re.sub(rf"`[^`]*`|{literal}", blank, sql, flags=re.DOTALL)
+    return " ".join(code.upper().split()), quoted

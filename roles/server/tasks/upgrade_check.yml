@@ -1,0 +1,34 @@
+---
+# Entry point: upgrade_look for a database host, after the compatibility checks if a series is named.
+- name: Upgrade | Check the compatibility with the new series
+  when: __server_upgrade_series != ''
+  block:
+    - name: Upgrade | Load the variables
+      ansible.builtin.include_tasks: variables.yml
+
+    - name: Upgrade | Read the option files
+      ansible.builtin.include_tasks: host.yml
+
+    - name: Upgrade | Require the options of mysqld
+      ansible.builtin.assert:
+        that: __server_print_defaults.rc == 0
+        fail_msg: >-
+          Cannot check the option files of {{ inventory_hostname }}: {{ __server_print_defaults.stderr }}. Put
+          my_print_defaults on the PATH of root. No server was changed.
+        quiet: true
+
+    - name: Upgrade | Check options, plugins, accounts and definitions
+      lossless.mysql_ha.mysql_upgrade_info:
+        series: "{{ __server_upgrade_series }}"
+        # Other values are left out, because they may be secret.
+        options: >-
+          {{ __server_print_defaults.stdout.splitlines()
+             | map('regex_replace', '^(--(?![a-z_-]*(native.password|authentication.policy))[^=]*)=.*', '\1') | list }}
+        accept: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_accept') }}"
+        socket: "{{ server_socket }}"
+      register: __server_compatible
+      vars:
+        ansible_python_interpreter: "{{ server_python }}"
+
+- name: Upgrade | Look for the new release
+  ansible.builtin.include_tasks: upgrade_look.yml
