@@ -53,19 +53,15 @@
 
 # Find problems with this host now, instead of at the first scheduled backup.
 - name: Full backups | Dry-run each schedule
-  ansible.builtin.command:
-    argv:
-      - runuser
-      - --user={{ __backup_user }}
-      - --
-      - env
-      - PYTHONDONTWRITEBYTECODE=1
-      - PYTHONPATH={{ __backup_library }}
-      - "{{ backup_python }}"
-      - -m
-      - "{{ __backup_package }}.full.service"
-      - --dry-run
-      - --config={{ __backup_configuration }}/full-{{ __backup_item }}.json
+  ansible.builtin.shell:
+    cmd: |
+      install -m 0600 /dev/null {{ __backup_check_output }}
+      problem=$(systemctl start {{ __backup_unit }} 2>&1) && exit
+      systemctl reset-failed {{ __backup_unit }}
+      grep . {{ __backup_check_output }} >&2 || echo "$problem [backup_program_unfit]" >&2
+      exit 1
+  vars:
+    __backup_unit: lossless-mysql-ha-full-check@{{ __backup_item }}.service
   loop: "{{ __backup_calendars.keys() }}"
   loop_control:
     loop_var: __backup_item
@@ -73,6 +69,7 @@
   changed_when: false
   failed_when: false
   check_mode: false
+  when: not (ansible_check_mode and 'full-check@.service' in __backup_changed)
 
 - name: Full backups | Fail on problems that need an operator
   ansible.builtin.assert:

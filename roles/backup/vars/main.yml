@@ -125,10 +125,11 @@ __backup_changed: >-
 # The problems that would prevent each full backup now.
 __backup_against: >-
   {%- set found = [] -%}
-  {%- for each in __backup_foreseen.results if each.rc -%}
+  {%- for each in __backup_foreseen.results if each.rc | default(0) -%}
   {%- set _ = found.append('The full backup ' ~ each.__backup_item ~ ' cannot run now: ' ~ each.stderr) -%}
   {%- endfor -%}
   {{ found }}
+__backup_check_output: /run/lossless-mysql-ha-full-check.log
 __backup_oldest_rclone: "1.60"
 __backup_programs: "{{ __backup_needed | difference(['mydumper']) }}"
 __backup_changes_series: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') != '' }}"
