@@ -6,6 +6,7 @@
 #   -e mysql_ha_restore_confirm=CLUSTER                   required if a database host has data
 #   -e mysql_ha_restore_lost=db3                          leave out a host that is down
 #   -e mysql_ha_restore_from=HOST -e mysql_ha_restore_from_cluster=NAME     copy another cluster
+# migrate_in.yml imports it twice: once without restore_opens, and once without restore_prepares.
 - name: Load the inventory variables, and leave out the lost hosts
   hosts: all
   gather_facts: false
@@ -16,7 +17,7 @@
       when: lookup('lossless.mysql_ha.value', 'mysql_ha_restore_lost') | length > 0
 
 - name: Inspect the database hosts
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') if restore_prepares | default(true) else [] }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -29,7 +30,9 @@
       ansible.builtin.include_tasks: tasks/restore_inspect.yml
 
 - name: Plan the restore on the backup host
-  hosts: "{{ hostvars[query('lossless.mysql_ha.hosts', 'database') | first].restore_repository_host | default([]) }}"
+  hosts: >-
+    {{ hostvars[query('lossless.mysql_ha.hosts', 'database') | first].restore_repository_host | default([])
+       if restore_prepares | default(true) else [] }}
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -40,7 +43,7 @@
       ansible.builtin.include_tasks: tasks/restore_plan.yml
 
 - name: Replace the data of the database hosts
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_prepares | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -68,7 +71,7 @@
       when: restore_seeds
 
 - name: Start the new timeline in the repository
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -81,18 +84,16 @@
 
 - name: Install the CA certificate on the hosts that connect to the servers
   hosts: >-
-    {{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'control')
+    {{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'control')
     + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true) }}
   gather_facts: false
   become: true
   tasks:
-    - name: Install the CA certificate
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.server
-        tasks_from: ca_client
+    - name: Install the CA certificate and PyMySQL
+      ansible.builtin.include_tasks: tasks/prepare_clients.yml
 
 - name: Open the restored cluster
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -112,7 +113,7 @@
       when: restore_is_group
 
 - name: Configure lossless replication
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'control') }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: *shared
@@ -123,7 +124,7 @@
       when: not restore_is_group
 
 - name: Deploy the keepers, and enable the events
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -146,11 +147,11 @@
         ansible_python_interpreter: "{{ server_python }}"
       register: restore_events
       when:
-        - not restore_is_copy and restore_plan.checkpoint.phase != 'finished'
+        - (restore_is_migration or not restore_is_copy) and restore_plan.checkpoint.phase != 'finished'
         - lookup('lossless.mysql_ha.value', 'mysql_ha_group_mode') != 'multi_primary' or inventory_hostname == restore_hosts[0]
 
 - name: Deploy HAProxy, where the inventory has hosts for it
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
   gather_facts: false
   become: true
   vars_files: *shared
@@ -161,7 +162,9 @@
       when: not restore_is_group
 
 - name: Deploy MySQL Router, where the inventory has its password
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) }}"
+  hosts: >-
+    {{ [] if ansible_check_mode or not restore_opens | default(true)
+       else query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) }}
   gather_facts: false
   become: true
   vars_files: *shared
@@ -172,7 +175,7 @@
       when: restore_is_group and lookup('lossless.mysql_ha.value', 'mysql_ha_router_password', optional=true) != ''
 
 - name: Finish the restore, and replicate the account changes
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -207,7 +210,7 @@
       when: restore_serving.host.writable
 
 - name: Deploy the backup services
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -223,7 +226,7 @@
       when: restore_is_copy and restore_plan.checkpoint.phase != 'finished'
 
 - name: Deploy the manager, where the inventory has hosts for it or it is installed
-  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"
+  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -250,7 +253,7 @@
       when: restore_consistency.files | default([]) | length > 0
 
 - name: Report the result
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'control') if restore_opens | default(true) else [] }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: *shared

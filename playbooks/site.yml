@@ -71,18 +71,8 @@
     - name: Skip what check mode cannot predict
       ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: Install the CA certificate
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.server
-        tasks_from: ca_client
-
-    - name: Install PyMySQL on the control hosts
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.server
-        tasks_from: pymysql
-      when:
-        - inventory_hostname in query('lossless.mysql_ha.hosts', 'control', skippable=true)
-        - ansible_python_interpreter | default('auto') is match('auto|/usr/bin/python3$')
+    - name: Install the CA certificate and PyMySQL
+      ansible.builtin.import_tasks: tasks/prepare_clients.yml
 
 - name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true) }}"

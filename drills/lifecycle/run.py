@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from drills.disaster import judge
 from drills.disaster import run as disaster
-from drills.lifecycle import encrypted_tables, major_upgrade
+from drills.lifecycle import encrypted_tables, major_upgrade, migrate_in
 
 DRILLS: Mapping[str, disaster.Drill] = {
     "major_upgrade": disaster.Drill(
@@ -15,6 +15,9 @@ DRILLS: Mapping[str, disaster.Drill] = {
     "encrypted_tables": disaster.Drill(
         "Encrypted tablespaces are backed up, verified, and restored after the loss of all data and keyrings",
         {"keyrings_lost": encrypted_tables.keyrings_lost},
+    ),
+    "migrate_in": disaster.Drill(
+        "A server outside the inventory is migrated under load", {"cut_over": migrate_in.cut_over}
     ),
 }
 TITLES = {
@@ -25,6 +28,7 @@ TITLES = {
     "pause": "Writes continued",
     "verified": "A backup was restored and matches the primary",
     "rows": "Every acknowledged write is on every member",
+    "read_only": "Only one side takes writes",
     "encrypted": "The rows are encrypted on disk",
 }
 

@@ -18,6 +18,7 @@ inputs:
     - {id: root, label: mysql_ha_root_password, type: string, secret: true}
     - {id: manager_token, label: mysql_ha_manager_token, type: string, secret: true}
     - {id: backup_token, label: mysql_ha_backup_token, type: string, secret: true}
+    - {id: source, label: mysql_ha_source_password, type: string, secret: true}
 injectors:
   extra_vars:
     mysql_ha_admin_password: "{{ admin }}"
@@ -32,6 +33,7 @@ injectors:
     mysql_ha_group_password: "{{ group }}"
     mysql_ha_router_password: "{{ router }}"
     mysql_ha_drill_password: "{{ drill }}"
+    mysql_ha_source_password: "{{ source }}"
     mysql_ha_root_password: "{{ root }}"
     mysql_ha_manager_token: "{{ manager_token }}"
     mysql_ha_backup_token: "{{ backup_token }}"

@@ -48,8 +48,11 @@
           if not restore_is_copy and restore_source not in restore_own_backup_hosts else
           [restore_source ~ ' has the repository of ' ~ restore_source_cluster ~ ', and cannot be a backup host of the copy too.'
            ~ ' Remove it from the group mysql_backup in the inventory of the copy.']
-          if restore_is_copy and restore_source in restore_own_backup_hosts and not hostvars[restore_source].backup_restore_from_directory | default('')
+          if restore_is_copy and restore_source in restore_own_backup_hosts and not restore_is_migration
+             and not hostvars[restore_source].backup_restore_from_directory | default('')
           else [])
+       + (['Set mysql_ha_source_host to the address of the server to migrate.']
+          if restore_is_migration and lookup('lossless.mysql_ha.value', 'mysql_ha_source_host') == '' else [])
        + ([restore_voters ~ ' semi-sync members cannot acknowledge a commit with k=' ~ restore_k
            ~ '. Add hosts, or lower mysql_ha_wait_for_replica_count.'] if not restore_is_group and restore_voters <= restore_k else []) }}
   run_once: true

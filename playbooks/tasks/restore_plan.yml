@@ -6,13 +6,15 @@
     name: lossless.mysql_ha.backup
     tasks_from: prepare_restore
   vars:
-    backup_restore_from_cluster: "{{ restore_source_cluster if restore_is_copy else '' }}"
+    backup_restore_from_cluster: "{{ restore_source_cluster if restore_is_copy and not restore_is_migration else '' }}"
+    __backup_downloads: "{{ not restore_is_migration }}"
   when: inventory_hostname in restore_own_backup_hosts
 
 - name: Record where the repository is
   ansible.builtin.set_fact:
     restore_repository: >-
-      {{ backup_restore_from_directory | default('', true) or backup_directory | default('', true)
+      {{ restore_into ~ '.repository' if restore_is_migration
+         else backup_restore_from_directory | default('', true) or backup_directory | default('', true)
          or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}
     restore_key_file: "{{ backup_key_file | default('', true) }}"
 
@@ -26,7 +28,14 @@
       vars:
         backup_copy: "{{ restore_into }}"
 
+    - name: Copy the source of a migration
+      ansible.builtin.include_tasks: migration_step.yml
+      vars:
+        migration_state: copied
+      when: restore_is_migration
+
     - name: Choose the backup, and check that the hosts may be overwritten
+      when: not (restore_is_migration and ansible_check_mode)
       lossless.mysql_ha.mysql_restore_cluster:
         state: planned
         hosts: "{{ restore_inspections }}"

@@ -11,15 +11,17 @@
       {{ restore_hosts | map('extract', hostvars, 'restore_events') | selectattr('events', 'defined')
          | map(attribute='events') | flatten }}
     restore_summary: >-
-      {{ (restore_plan.plan if restore_plan.checkpoint.phase == 'finished' else []) + restore_result.summary
+      {{ (restore_plan.plan if restore_plan.checkpoint.phase == 'finished' else [])
+         + (restore_result.summary if not restore_is_migration
+            else ['The cluster has every transaction of the source, which stays read-only. Point the applications to the cluster.'])
          + (['Enabled events: ' ~ restore_enabled | join(', ') ~ '.'] if restore_enabled else [])
          + (['Not members: ' ~ restore_lost | join(', ') ~ '. To reuse such a host, see docs/disaster-recovery.md.'] if restore_lost else []) }}
   block:
     - name: Write the report
       ansible.builtin.include_tasks: artifact.yml
       vars:
-        artifact_name: restore_cluster
-        artifact_title: Cluster restored
+        artifact_name: "{{ 'migrate_in' if restore_is_migration else 'restore_cluster' }}"
+        artifact_title: "{{ 'Migration' if restore_is_migration else 'Cluster restored' }}"
         artifact_good: "{{ mysql_ha_topology.verdict in ['lossless', 'group_ok'] }}"
         artifact: >-
           {{ {'kind': 'restore_cluster', 'verdict': mysql_ha_topology.verdict, 'at': mysql_ha_topology.observed_at,

@@ -136,6 +136,15 @@ argument_specs:
         description: absent removes the restored copy
         type: str
         choices: [present, absent]
+  migrate_in:
+    short_description: Migrate a server outside the inventory into the cluster
+    options:
+      mysql_ha_restore_confirm:
+        description: The cluster's name, to overwrite its data
+        type: str
+      mysql_ha_cut_over:
+        description: Make the source read-only, and open the cluster?
+        type: bool
   restore_cluster:
     short_description: Rebuild the cluster from its backups, or roll it back
     options:

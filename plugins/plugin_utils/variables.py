@@ -201,6 +201,14 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_verify_backup": Variable(values.text, "next"),
     "mysql_ha_recover_action": Variable(values.one_of("compare", "merge", "swap", "export", "discard"), "compare"),
     "mysql_ha_recover_fire_triggers": Variable(values.yes_no, False),
+    # migration
+    "mysql_ha_source_host": Variable(values.address),
+    "mysql_ha_source_port": Variable(values.number(1, 65535), 3306),
+    "mysql_ha_source_user": Variable(values.user, "migration"),
+    "mysql_ha_source_password": Variable(values.source_password, _NO_DEFAULT, secret=True),
+    "mysql_ha_source_ca": Variable(values.absolute),
+    "mysql_ha_source_method": Variable(values.one_of("clone", "mydumper", "mysqldump"), "clone"),
+    "mysql_ha_cut_over": Variable(values.yes_no, False),
     # consistency checks
     "mysql_ha_consistency_modes": Variable(values.names(MODE), ["whole"]),
     "mysql_ha_consistency_runs": Variable(

@@ -10,7 +10,7 @@ import dataclasses
 from typing import Any, Iterator, Optional
 
 from ..gtid import GtidSet
-from ..server.state import ON, Answer, NoAnswer, ServerState
+from ..server.state import MIGRATION_CHANNEL, ON, Answer, NoAnswer, ServerState
 from . import findings
 from .redaction import redact
 
@@ -97,7 +97,7 @@ def _stopped(primary: ServerState, replica: ServerState) -> Optional[ServerFindi
     """Report a replica that cannot catch up. One that has all GTIDs, such as a restored instance, need not."""
     applier, receiver = replica.applier, replica.receiver
     behind = primary.executed - replica.executed
-    if not behind or replica.in_quorum:
+    if not behind or replica.in_quorum or MIGRATION_CHANNEL in replica.channels:
         return None
     if receiver is None or not receiver.source_uuid:
         what = "the replica has no replication source"

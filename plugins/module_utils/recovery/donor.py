@@ -22,7 +22,7 @@ from ..server import accounts, scheduled_events, schema
 from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed, identifier
 from ..server.state import TermRow
 from .local_host import read_peers
-from .model import Checkpoint
+from .model import MIGRATION, Checkpoint
 
 SERVER_OPTIONS = ("--plugin-load-add=auth_socket.so",)
 """The copy needs this plugin for the account of the hosts' root users. The members load it from their option file."""
@@ -83,7 +83,7 @@ def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> 
     :returns: ``obsolete_accounts``, which are locked here and dropped by the first primary, and ``warnings``.
     :raises HaError: ``password_reused``.
     """
-    is_copy = checkpoint.is_copy
+    is_copy = checkpoint.is_copy and checkpoint.source_cluster != MIGRATION
     with contextlib.closing(copy.session(within=_WITHIN)) as session:
         session.execute("SET GLOBAL super_read_only = OFF", within=_WITHIN)
         existing = [row for row in session.query(_ACCOUNTS, within=_WITHIN) if inventory.is_ours(str(row["user"]))]

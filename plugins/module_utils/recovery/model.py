@@ -13,6 +13,8 @@ from ..gtid import GtidSet
 
 STARTED, SEEDED, REGISTERED, FINISHED = "started", "seeded", "registered", "finished"
 """The phases of a restore. From ``seeded`` on, the new cluster may have taken writes, and no host is wiped again."""
+MIGRATION = "migration source"
+"""The ``source_cluster`` of a migration, whose members are seeded like a copy but then take over the source's work."""
 
 
 def _known_fields(kind: Any, values: Mapping[str, Any]) -> dict[str, Any]:

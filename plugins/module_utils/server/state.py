@@ -17,6 +17,9 @@ ON = "ON"
 CONNECTING = "CONNECTING"
 OFF = "OFF"
 
+MIGRATION_CHANNEL = "migration"
+"""The channel on which a member replicates from a server outside the inventory, before the cutover."""
+
 
 @dataclasses.dataclass(frozen=True)
 class Member:

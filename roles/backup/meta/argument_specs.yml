@@ -212,6 +212,20 @@ argument_specs:
         entry point C(main).
       - Downloads what the recovery target needs from the off-site copy, unless the repository has it.
     options: {}
+  take_full:
+    short_description: Take a full backup and wait for it
+    description:
+      - Sets C(backup_taken) to its name.
+    options: {}
+  upgrade:
+    short_description: Upgrade the MySQL programs of the backup host
+    options:
+      backup_upgrade_step:
+        description:
+          - V(upgrade_look) only checks that the release is available.
+        type: str
+        choices: [upgrade_look, upgrade_install]
+        required: true
   start_full:
     short_description: Start a full backup now, without waiting for it
     description:

@@ -28,7 +28,8 @@
     __backup_from:
       cluster: "{{ backup_restore_from_cluster if __backup_is_copy else backup_cluster }}"
       directory: "{{ backup_restore_from_directory or backup_directory }}"
-      remote: "{{ backup_restore_from_remote if __backup_is_copy else backup_offsite_remote }}"
+      remote: >-
+        {{ '' if not __backup_downloads | default(true) else backup_restore_from_remote if __backup_is_copy else backup_offsite_remote }}
     __backup_has: "{{ __backup_probe.stdout_lines }}"
     __backup_credentials_line: "{{ __backup_has | select('match', 'credentials ') | first | default('') }}"
   block:

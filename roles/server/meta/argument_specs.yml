@@ -554,6 +554,12 @@ argument_specs:
           - The server packages. The default depends on the operating system and C(server_install_from).
         type: list
         elements: str
+  upgrade_check:
+    short_description: As upgrade_look, after the compatibility checks if a series is named
+    options: *upgrade
+  upgrade_install:
+    short_description: Install the release that upgrade_look found
+    options: *upgrade
   upgrade:
     short_description: Upgrade a server that takes no writes to the latest release of its series
     description:

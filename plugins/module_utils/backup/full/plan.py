@@ -29,6 +29,7 @@ PROGRAMS: Mapping[str, str] = {
 }
 """The program that each method needs on the backup host."""
 SET_KEY = "Set mysql_ha_backup_key and backup_key_file, and run the playbook backup (docs/backup-encryption.md)."
+PRIMARY_UNKNOWN = "the primary is unknown or unreachable: the source's replication lag is unknown"
 BUSY = 16
 """A primary with more running statements than this is not chosen as the source."""
 
@@ -136,7 +137,7 @@ def decide(
     if sources[chosen].late:
         warnings.append(f"{chosen} did not catch up with the primary in time: the backup contains what it had applied")
     if checks.primary is None:
-        warnings.append("the primary is unknown or unreachable: the source's replication lag is unknown")
+        warnings.append(PRIMARY_UNKNOWN)
     facts = sources[chosen].clone
     if facts.encrypted and not options.encrypt:
         warnings.append(f"{chosen} has encrypted tablespaces, but this dump stores their rows unencrypted. {SET_KEY}")

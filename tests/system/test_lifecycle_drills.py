@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The drills of a major upgrade, encrypted tablespaces and a migration. Each also checks a refusal."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from drills.lifecycle import run
+from drills.two_phase.run import RESULTS
+from lab import config
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
+
+
+@pytest.mark.parametrize("scenario", run.DRILLS)
+def test_drill_passes(scenario):
+    if scenario == "major_upgrade" and not config.load().next_mysqld:
+        pytest.skip("needs LAB_MYSQLD and LAB_NEXT_MYSQLD")
+    assert run.run(scenario, 7) == 0, json.loads((RESULTS / "report.json").read_text())["reasons"]

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The checks of a migration source, and what a failed cutover leaves behind."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from types import SimpleNamespace
+from unittest import mock
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import preflight, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.model import MIGRATION, Checkpoint
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.run import CheckpointFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Receiver, ServerState
+
+UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+SOURCE = ServerState("source", UUID, 1, "8.4.2", GtidSet())
+
+
+@pytest.mark.parametrize(
+    ("state", "facts", "clones", "expected"),
+    [
+        ({}, {}, True, ""),
+        ({"version": "8.0.40"}, {}, False, ""),
+        ({"version": "8.0.40"}, {}, True, "CLONE needs"),
+        ({}, {"has_clone_plugin": False}, True, "CLONE needs"),
+        ({"version": "9.7.4"}, {}, False, "newer than the cluster's"),
+        ({"settings": {"binlog_format": "MIXED"}}, {}, True, "binlog_format=ROW"),
+        ({"receiver": Receiver("ON", "10.0.0.1", 3306, UUID)}, {}, True, "replicates from other servers"),
+        ({}, {"unfit_tables": ["shop.log"]}, True, "shop.log"),
+        ({}, {"filters": ["binlog_do_db=shop"]}, True, "filtered"),
+    ],
+)
+def test_source_checks(state, facts, clones, expected):
+    given = preflight.SourceFacts(dataclasses.replace(SOURCE, **state), **facts)
+    found = preflight.find_reasons(given, clones=clones, mysqld="8.4.6")
+    assert [expected in each.message for each in found] == [True] * bool(expected)
+
+
+def test_missing_privileges_are_named():
+    (reason,) = preflight.check_privileges("migration", preflight.PRIVILEGES[1:])
+    assert reason.next_step.startswith("GRANT SELECT ON *.*")
+    assert not list(preflight.check_privileges("root", ["ALL PRIVILEGES"]))
+
+
+@pytest.mark.parametrize(
+    ("member_has", "prepared", "done"), [("1-9", (), True), ("1-10", (), False), ("1-9", ("x",), False)]
+)
+def test_source_stays_read_only_exactly_if_the_cutover_is_recorded(tmp_path, monkeypatch, member_has, prepared, done):
+    source, member = mock.Mock(gtids=f"{UUID}:1-9"), mock.Mock(gtids=f"{UUID}:{member_has}")
+    source.one.return_value = {"read_only": 0, "super_read_only": 0}
+    monkeypatch.setattr(run, "executed", lambda session, within: session.gtids)
+    monkeypatch.setattr(run.xa, "prepared", lambda session, within: prepared)
+    monkeypatch.setattr(run, "check_source", mock.Mock())
+    monkeypatch.setattr(run, "channel", mock.Mock())
+    file = CheckpointFile(str(tmp_path / "into"))
+    file.write(Checkpoint("id", "ledger", MIGRATION, {}, 0.0, restored={"gtid_executed": f"{UUID}:1-5"}))
+    migration = SimpleNamespace(
+        into=file.into,
+        connect=lambda: contextlib.nullcontext(source),
+        sessions=lambda: contextlib.nullcontext([member]),
+    )
+    with contextlib.nullcontext() if done else pytest.raises(HaError, match="takes writes again"):
+        run.cut_over(migration, "id")
+    last = source.execute.call_args.args[0]
+    assert last == ("SET PERSIST super_read_only = ON" if done else "SET GLOBAL read_only = OFF")
+    assert (str(file.read().base), run.channel.detach.called) == (f"{UUID}:1-{9 if done else 5}", done)
