@@ -92,7 +92,8 @@ class Archive:
         return max(name for name in self.full_backups() if name.endswith("-clone"))
 
     def full_backups(self) -> list[str]:
-        return [name for name in self._shell(f"ls {REPOSITORY}/full").split() if name[0].isdigit()]
+        names = self._shell(f"ls {REPOSITORY}/full").split()
+        return [name for name in names if name[0].isdigit() and not name.endswith(".jsonl")]
 
     def files(self) -> dict[str, str]:
         """Return the size and modification time of every file in the repository, by relative path."""

@@ -9,6 +9,7 @@ action_groups:
     - mysql_consistency
     - mysql_failover
     - mysql_member
+    - mysql_migration
     - mysql_rejoin
     - mysql_replication
     - mysql_router

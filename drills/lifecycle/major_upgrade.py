@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from drills.comeback.judge import Check, check
 from drills.disaster import judge
@@ -24,7 +25,11 @@ def upgraded(stage: Stage) -> Iterator[Check]:
     if not (config.mysqld and config.next_mysqld):
         raise DrillError("this drill needs a lab with LAB_MYSQLD and LAB_NEXT_MYSQLD of consecutive LTS series")
     series = _series(stage, HOST, f"{_NEXT}/bin/mysqld")
-    wanted = {"mysql_ha_upgrade_series": series, "mysql_ha_upgrade_tasks": str(OWN_TASKS), "next_release": _NEXT}
+    wanted: dict[str, Any] = {
+        "mysql_ha_upgrade_series": series,
+        "mysql_ha_upgrade_tasks": str(OWN_TASKS),
+        "next_release": _NEXT,
+    }
     with stage.load() as load:
         if not stage.archive.deployed():
             stage.playbooks.run("backup")
@@ -64,7 +69,7 @@ def _series(stage: Stage, host: str, mysqld: str) -> str:
     return str(re.findall(r"Ver (\d+\.\d+)", stage.hosts.run(host, mysqld, "--no-defaults", "--version"))[0])
 
 
-def _refused(stage: Stage, series: str, wanted: dict[str, str]) -> Check:
+def _refused(stage: Stage, series: str, wanted: dict[str, Any]) -> Check:
     """Plant a removed option and a procedure that the new series cannot parse."""
     primary, path = stage.servers.primary(), "/etc/mysql/mysql.conf.d/60-drill.cnf"
     option = "expire_logs_days" if series == "8.4" else "temptable_use_mmap"

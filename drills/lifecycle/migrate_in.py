@@ -50,8 +50,14 @@ class Application(threading.Thread):
                 self.acknowledged[number] = (address, time.time())
 
     def _connect(self, address: str) -> pymysql.Connection:
-        timeouts = {"connect_timeout": 0.3, "read_timeout": 5}
-        return pymysql.connect(host=address, user="shop", password=self._password, ssl={"verify_mode": 0}, **timeouts)
+        return pymysql.connect(
+            host=address,
+            user="shop",
+            password=self._password,
+            ssl={"verify_mode": 0},
+            connect_timeout=1,
+            read_timeout=5,
+        )
 
     def times(self, address: str) -> list[float]:
         return [at for where, at in list(self.acknowledged.values()) if where == address]

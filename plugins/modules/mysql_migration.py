@@ -96,10 +96,17 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Migrate a server into the cluster
-  ansible.builtin.import_playbook: lossless.mysql_ha.migrate_in
-  vars:
-    mysql_ha_source_host: legacy.example.com
+- name: Check whether a server can be migrated
+  lossless.mysql_ha.mysql_migration:
+    state: copied
+    source_host: legacy.example.com
+    source_user: migration
+    source_password: "{{ mysql_ha_source_password }}"
+    directory: /var/lib/lossless-mysql-ha-restored/migration.repository
+    into: /var/lib/lossless-mysql-ha-restored/migration
+    members: "{{ query('lossless.mysql_ha.members') }}"
+  check_mode: true
+  delegate_to: backup1
 """
 
 RETURN = r"""

@@ -183,5 +183,5 @@ def test_innodb_cluster_examples_and_role_plays(runner):
 
 def test_every_example_was_run(runner):
     every = {(module, number) for module, text in EXAMPLES.items() for number in range(len(yaml.safe_load(text)))}
-    # The drill migrate_in runs the playbook that this example imports.
+    # That example needs a server outside the cluster. The drill migrate_in has one.
     assert runner.covered == every - {("migration", 0)}

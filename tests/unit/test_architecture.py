@@ -68,6 +68,11 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group"},
+    "migration": _SEMI_SYNC
+    | _REPORTING
+    | _SERVICE
+    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"},
+    "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"base", "server"}) | _SERVICE,

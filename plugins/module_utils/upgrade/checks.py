@@ -7,17 +7,24 @@ import dataclasses
 import re
 from typing import Iterable, Iterator, Mapping, Sequence
 
-from ..backup.definitions import TABLE, Definition
 from ..refusal import Reason
 from ..server.dialect import version_tuple
 from .series import Series
 
 NATIVE = "mysql_native_password"
-PATH_UNSUPPORTED = "upgrade_path_unsupported"
-"""The only reason that cannot be accepted."""
 _LISTED = 20
 _NO_CLEAN_SHUTDOWN = "2"
 _ON = ("", "1", "on", "force", "force_plus_permanent")
+
+
+@dataclasses.dataclass(frozen=True)
+class Definition:
+    """The CREATE statement of one object. ``title``: its kind and name."""
+
+    title: str
+    statement: str
+    sql_mode: str = ""
+    is_table: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,7 +58,7 @@ def find_reasons(facts: Facts, target: Series) -> Iterator[Reason]:
         return
     if not target.oldest <= version_tuple(facts.version)[:2] < target.number:
         yield Reason(
-            PATH_UNSUPPORTED,
+            "upgrade_path_unsupported",
             f"MySQL {facts.version} cannot be upgraded to {target.name}",
             {"version": facts.version},
             "Upgrade from 8.0 to 8.4, and from there to 9.7. There is no downgrade.",
@@ -132,10 +139,10 @@ def _accounts(facts: Facts, target: Series) -> Iterator[Reason]:
 def _definitions(definitions: Sequence[Definition], target: Series) -> Iterator[Reason]:
     unparsable, names, calls = [], [], []
     for each in definitions:
-        code, quoted = split_sql(each.statement.decode(errors="replace"), each.sql_mode)
+        code, quoted = split_sql(each.statement, each.sql_mode)
         bare = set(re.findall(r"(?<![\w$@.])[\w$]+(?![\w$]*\.[\w$`])", code))
         # MySQL prints the statement of a table itself, in words that it can read.
-        words = bare & target.reserved_words if each.kind != TABLE else set()
+        words = bare & target.reserved_words if not each.is_table else set()
         statements = re.findall(target.removed_syntax, code) if target.removed_syntax else []
         unparsable += [f"{each.title} ({word})" for word in (*words, *statements)]
         names += [f"{each.title} ({name})" for name in quoted if name.upper() in target.reserved_words]

@@ -10,7 +10,7 @@ from typing import Collection, Sequence
 from ..backup import definitions
 from ..refusal import Refusal
 from ..server.session import Login, Session
-from .checks import PATH_UNSUPPORTED, Facts, find_reasons, is_upgraded
+from .checks import Definition, Facts, find_reasons, is_upgraded
 from .series import Series
 
 _WITHIN = 600.0
@@ -43,7 +43,7 @@ def check(unix_socket: str, options: Sequence[str], target: Series, accepted: Co
             return Result(session.version, due=False)
         facts = read_facts(session, options)
     reasons = list(find_reasons(facts, target))
-    blocking = [each for each in reasons if each.code not in accepted or each.code == PATH_UNSUPPORTED]
+    blocking = [each for each in reasons if each.code not in accepted or each.code == "upgrade_path_unsupported"]
     if blocking:
         raise Refusal.of(blocking).as_error()
     return Result(facts.version, due=True, warnings=[f"accepted: {each.message}" for each in reasons])
@@ -64,5 +64,10 @@ def read_facts(session: Session, options: Sequence[str]) -> Facts:
         facts,
         float_counters=names(_FLOAT_COUNTERS),
         prefix_partitions=names(_PREFIX_PARTITIONS),
-        definitions=definitions.read(session, within=_WITHIN, live=True),
+        definitions=[
+            Definition(
+                each.title, each.statement.decode(errors="replace"), each.sql_mode, each.kind == definitions.TABLE
+            )
+            for each in definitions.read(session, within=_WITHIN, live=True)
+        ],
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What each LTS series removed or reserved since the one before it.
+"""What each LTS series removed or reserved since the one before it. Pure.
 
 The options and reserved words are the differences between real servers (8.0.33, 8.4.2 and 9.7.4), plus the options of
 the plugins that were removed.

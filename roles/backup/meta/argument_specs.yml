@@ -219,6 +219,8 @@ argument_specs:
     options: {}
   upgrade:
     short_description: Upgrade the MySQL programs of the backup host
+    description:
+      - Does nothing on a host without the backup services.
     options:
       backup_upgrade_step:
         description:

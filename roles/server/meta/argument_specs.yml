@@ -556,9 +556,13 @@ argument_specs:
         elements: str
   upgrade_check:
     short_description: As upgrade_look, after the compatibility checks if a series is named
+    description:
+      - For a database host. Changes no server.
     options: *upgrade
   upgrade_install:
     short_description: Install the release that upgrade_look found
+    description:
+      - Does not check whether the server takes writes; C(upgrade) does.
     options: *upgrade
   upgrade:
     short_description: Upgrade a server that takes no writes to the latest release of its series

@@ -4,8 +4,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.definitions import Definition
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks import Facts, find_reasons
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks import Definition, Facts, find_reasons
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.series import SERIES
 
 NATIVE = {"app@%": "mysql_native_password"}
@@ -67,9 +66,9 @@ def test_configuration_and_accounts(series, facts, expected):
     ],
 )
 def test_definitions(series, kind, sql, expected):
-    assert codes(series, definitions=[Definition(kind, "shop", "x", sql.encode())]) == expected
+    assert codes(series, definitions=[Definition("shop.x", sql, is_table=kind == "TABLE")]) == expected
 
 
 def test_backslash_ends_no_string_with_no_backslash_escapes():
-    program = Definition("PROCEDURE", "shop", "x", b"SELECT '\\' AS manual, ''", sql_mode="NO_BACKSLASH_ESCAPES")
+    program = Definition("shop.x", "SELECT '\\' AS manual, ''", sql_mode="NO_BACKSLASH_ESCAPES")
     assert codes("8.4", definitions=[program]) == ["syntax_removed"]
