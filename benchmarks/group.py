@@ -163,7 +163,7 @@ class Group:
 
     def send_signal(self, name: str, signal: str) -> None:
         """Send a signal (KILL, STOP) to the group's mysqld on a host."""
-        self._hosts.run(name, "systemctl", "kill", "--kill-whom=main", f"--signal={signal}", UNIT)
+        self._hosts.run(name, "systemctl", "kill", "--kill-who=main", f"--signal={signal}", UNIT)
 
     def set_primary(self, name: str) -> None:
         """Switch over to the member on a host."""

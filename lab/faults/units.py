@@ -41,7 +41,7 @@ def resume(target: Target, unit: str) -> None:
 
 
 def _signal(target: Target, unit: str, name: str) -> None:
-    target.run("systemctl", "kill", "--kill-whom=main", f"--signal={name}", unit)
+    target.run("systemctl", "kill", "--kill-who=main", f"--signal={name}", unit)
 
 
 def main_pid(target: Target, unit: str) -> int:
