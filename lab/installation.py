@@ -65,6 +65,7 @@ cat > /etc/mysql/mysql.conf.d/10-installation.cnf <<END
 socket = /run/mysqld/mysqld.sock
 [mysqld]
 basedir = {HOME}
+plugin_dir = {HOME}/lib/plugin
 datadir = /var/lib/mysql
 socket = /run/mysqld/mysqld.sock
 pid_file = /run/mysqld/mysqld.pid

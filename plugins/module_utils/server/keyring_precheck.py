@@ -45,7 +45,10 @@ class Facts:
 def problems(facts: Facts, path: str, datadir: str) -> Iterator[str]:
     """Yield each reason against using the keyring file ``path``, with its fix. Pure."""
     if not facts.installed:
-        yield f"{keyring.COMPONENT}.so is not in {os.path.dirname(facts.configuration_path)}. Install it."
+        yield (
+            f"{keyring.COMPONENT}.so is not in {os.path.dirname(facts.configuration_path)}. Install it, or set"
+            " plugin_dir in this host's own option file: for components, basedir is not enough."
+        )
     if facts.others:
         yield f"The server uses the keyring {', '.join(facts.others)}, and can have only one. {_KEEP}"
     elif facts.manifest and facts.manifest != json.loads(keyring.MANIFEST):
@@ -71,7 +74,8 @@ def problems(facts: Facts, path: str, datadir: str) -> Iterator[str]:
 
 def inspect_host(mysqld: str, options: Sequence[str], path: str, datadir: str, unix_socket: str) -> Facts:
     """:param options: what ``my_print_defaults mysqld`` prints."""
-    locating = tuple(each for each in options if each.replace("_", "-").startswith(("--basedir=", "--plugin-dir=")))
+    # mysqld loads the manifest's components before it applies basedir.
+    locating = tuple(each for each in options if each.replace("_", "-").startswith("--plugin-dir="))
     plugins = keyring.installation(mysqld, locating).get("plugin-dir", "")
     manifest_path, configuration_path = f"{mysqld}.my", os.path.join(plugins, f"{keyring.COMPONENT}.cnf")
     configuration = _read_json(configuration_path)
