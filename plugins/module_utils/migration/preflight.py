@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Collection, Iterator, Sequence
+from typing import Collection, Iterator, Mapping, Sequence
 
 from ..refusal import Reason
 from ..server.dialect import Dialect, version_tuple
@@ -73,6 +73,30 @@ def find_reasons(facts: SourceFacts, *, clones: bool, mysqld: str) -> Iterator[R
         yield _unfit(
             f"CLONE needs the clone plugin on it, and the series of the cluster ({state.version}, {mysqld})",
             "Run INSTALL PLUGIN clone SONAME 'mysql_clone.so' on it, or set mysql_ha_source_method to a dump.",
+        )
+
+
+def check_accounts(
+    source: Mapping[str, tuple[str, str]], member: Mapping[str, tuple[str, str]], plugins: Collection[str]
+) -> Iterator[Reason]:
+    """Check that every account of the source can log in to a member.
+
+    :param source: the authentication plugin and password hash of each account; ``member``: the same there.
+    :param plugins: the member's active plugins.
+    """
+    different = sorted(name for name, how in source.items() if member.get(name) != how)
+    if different:
+        yield Reason(
+            "migration_differs",
+            f"accounts are missing on the members, or have another password: {', '.join(different[:_LISTED])}",
+            {"accounts": different},
+            "Drop and create them again on the source, which replicates.",
+        )
+    unusable = sorted(f"{name} ({plugin})" for name, (plugin, _hash) in source.items() if plugin not in plugins)
+    if unusable:
+        yield _unfit(
+            f"accounts use a plugin that the members do not load: {', '.join(unusable[:_LISTED])}",
+            "Change them on the source to caching_sha2_password, or enable the plugin in server_settings.",
         )
 
 

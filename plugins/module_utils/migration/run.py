@@ -45,6 +45,10 @@ _LOCK_WAIT = 5
 _LOCK_TIMEOUT = 1205
 _CUTOVER_STALL = 30.0
 _GLOBAL_GRANT = re.compile(r"GRANT (.+?) ON \*\.\* ")
+# The members have their own root account.
+_ACCOUNTS = """SELECT CONCAT(User, '@', Host) AS name, plugin, SHA2(authentication_string, 256) AS hash FROM mysql.user
+    WHERE account_locked = 'N' AND (User, Host) <> ('root', 'localhost') AND LEFT(User, 9) <> 'lossless_'"""
+_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 
 OnProgress = Callable[[str], None]
 
@@ -118,7 +122,7 @@ def copy_source(
 
 
 def replicate(migration: Migration, on_progress: OnProgress) -> dict[str, Any]:
-    """Let every member replicate from the source, wait until it has caught up, and compare all rows.
+    """Let every member replicate from the source, wait until it has caught up, and compare accounts and rows.
 
     :raises HaError: ``migration_source_unfit``, ``migration_stalled``, ``migration_differs``.
     """
@@ -131,6 +135,7 @@ def replicate(migration: Migration, on_progress: OnProgress) -> dict[str, Any]:
         attached = [channel.attach(each, migration.source, migration.login) for each in members]
         on_progress("waiting for the members to catch up")
         _catch_up(source, members, _STALL)
+        _compare_accounts(source, members)
     report = comparison.run(
         comparison.Request(
             migration.copy.cluster,
@@ -152,6 +157,20 @@ def replicate(migration: Migration, on_progress: OnProgress) -> dict[str, Any]:
             " differ, start over (docs/migrate-in.md).",
         )
     return {"changed": any(attached), "comparison": formatting.headline(report)}
+
+
+def _compare_accounts(source: Session, members: Sequence[Session]) -> None:
+    def accounts(session: Session) -> dict[str, tuple[str, str]]:
+        return {
+            str(row["name"]): (str(row["plugin"]), str(row["hash"])) for row in session.query(_ACCOUNTS, within=WITHIN)
+        }
+
+    wanted = accounts(source)
+    for each in members:
+        plugins = {str(row["name"]) for row in each.query(_PLUGINS, within=WITHIN)}
+        reasons = list(preflight.check_accounts(wanted, accounts(each), plugins))
+        if reasons:
+            raise Refusal.of(reasons).as_error()
 
 
 def _catch_up(source: Session, members: Sequence[Session], stall: float) -> GtidSet:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
+import re
 import subprocess
 from typing import Callable, Collection, Iterable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
@@ -19,6 +20,7 @@ from ..backup.manifest import MYSQLDUMP, File, Manifest, Table
 from ..backup.programs import find
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
+from ..server.dialect import Dialect, version_tuple
 from ..server.executed import executed
 from ..server.session import Session, StatementFailed, identifier
 from . import clients, early_dump
@@ -64,6 +66,7 @@ def load(
     with contextlib.closing(server.session(start_within=within)) as session:
         # The session is idle while the rows load.
         session.execute("SET SESSION wait_timeout = %s", (_LONGEST_WAIT,), within=within)
+        dialect = Dialect(version_tuple(session.version))
         notes = _Loader(full, backup, named, selected, server, session, within).load()
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(backup.threads))
@@ -79,8 +82,16 @@ def load(
             on_progress=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
         )
     different = find_inexact_tables(expected, found)
-    errors = clients.feed([*mysql, "--force"], backup.pieces(named[ACCOUNTS]), may_fail=True)
+    script = current_privileges(b"".join(backup.pieces(named[ACCOUNTS])), dialect)
+    errors = clients.feed([*mysql, "--force"], [script], may_fail=True)
     return LoadResult(sum(line.startswith("ERROR ") for line in errors), different, tuple(notes))
+
+
+def current_privileges(script: bytes, dialect: Dialect) -> bytes:
+    """Replace SET_USER_ID as an upgrade does. A GRANT with an unknown privilege would grant none of the others."""
+    if dialect.set_definer_privilege == "SET_USER_ID":
+        return script
+    return re.sub(rb"(?m)^(GRANT [A-Z_,]*)\bSET_USER_ID\b", rb"\1SET_ANY_DEFINER,ALLOW_NONEXISTENT_DEFINER", script)
 
 
 @dataclasses.dataclass(frozen=True)

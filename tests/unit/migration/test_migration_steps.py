@@ -14,6 +14,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import preflight, run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.model import MIGRATION, Checkpoint
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.run import CheckpointFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.dump import current_privileges
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Receiver, ServerState
 
 UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
@@ -68,3 +70,20 @@ def test_source_stays_read_only_exactly_if_the_cutover_is_recorded(tmp_path, mon
     last = source.execute.call_args.args[0]
     assert last == ("SET PERSIST super_read_only = ON" if done else "SET GLOBAL read_only = OFF")
     assert (str(file.read().base), run.channel.detach.called) == (f"{UUID}:1-{9 if done else 5}", done)
+
+
+def test_accounts_must_exist_and_be_able_to_log_in():
+    source = {"app@%": ("caching_sha2_password", "1"), "old@%": ("mysql_native_password", "2")}
+    both = {plugin for plugin, _hash in source.values()}
+    assert not list(preflight.check_accounts(source, source, both))
+    (changed,) = preflight.check_accounts(source, {**source, "app@%": ("caching_sha2_password", "3")}, both)
+    (unusable,) = preflight.check_accounts(source, source, {"caching_sha2_password"})
+    assert "app@%" in changed.message and "old@% (mysql_native_password)" in unusable.message
+
+
+@pytest.mark.parametrize(
+    ("version", "expected"), [((8, 0, 40), b"SET_USER_ID"), ((8, 4, 2), b"SET_ANY_DEFINER,ALLOW_NONEXISTENT_DEFINER")]
+)
+def test_grants_of_8_0_are_loaded_into_a_later_series(version, expected):
+    grant = b"GRANT ROLE_ADMIN,%s,SYSTEM_USER ON *.* TO `SET_USER_ID`@`localhost`;;\n"
+    assert current_privileges(grant % b"SET_USER_ID", Dialect(version)) == grant % expected
