@@ -40,6 +40,7 @@ class Config:
     db_hosts: int
     base_image: str
     suite: str
+    control_suite: str
     mirror: str
     subnet: str
     zones: Mapping[str, Place]
@@ -196,6 +197,7 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         db_hosts=db_hosts,
         base_image=get("LAB_BASE_IMAGE", ""),
         suite=get("LAB_SUITE", "sid"),
+        control_suite=get("LAB_CONTROL_SUITE", get("LAB_SUITE", "sid")),
         mirror=get("LAB_MIRROR", ""),
         subnet=get("LAB_SUBNET", ""),
         zones=parse_zones(get("LAB_ZONES", "")),

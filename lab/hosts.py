@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import docker
@@ -138,11 +138,12 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     if where.routed:
         geography.store(config, where, hosts)
     recipe = Recipe(client, image_name, where, public_key)
+    control = Recipe(client, image.ensure(client, replace(config, suite=config.control_suite)), where, public_key)
     for host in hosts:  # sequentially: mounting loop devices in parallel is not worth the race
         if host.startswith("db"):
             disks.ensure(client, config, host)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
-        list(pool.map(lambda host: start_host(config, host, recipe), hosts))
+        list(pool.map(lambda host: start_host(config, host, control if host.startswith("control") else recipe), hosts))
     write_inventory(where, hosts)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
         list(pool.map(lambda host: wait_ready(client, config, host, where), hosts))
