@@ -30,7 +30,10 @@ def keyrings_lost(stage: Stage) -> Iterator[Check]:
         "mysql_ha_backup_key": base64.b64encode(secrets.token_bytes(32)).decode(),
     }
     # The key is this run's, so no later drill could read the repository.
-    stage.cleanups += [stage.archive.wipe, lambda: _execute(stage, f"DROP DATABASE {_SCHEMA}")]
+    stage.cleanups += [
+        stage.archive.wipe,
+        lambda: _execute(stage, f"DROP DATABASE {_SCHEMA}; DROP TABLESPACE {_SCHEMA}"),
+    ]
     with stage.load() as load:
         load.wait()
         term, began = checks.term(stage), time.time()
@@ -43,6 +46,8 @@ def keyrings_lost(stage: Stage) -> Iterator[Check]:
         playbooks.run("backup")
         _execute(stage, f"CREATE DATABASE {_SCHEMA}; ALTER TABLE lossless_drill.ledger ENCRYPTION = 'Y'")
         _create(stage, "before_backup", secret)
+        _execute(stage, f"CREATE TABLESPACE {_SCHEMA} ENCRYPTION = 'Y'")
+        _execute(stage, f"CREATE TABLE {_SCHEMA}.shared (id INT PRIMARY KEY) TABLESPACE {_SCHEMA} ENCRYPTION = 'Y'")
         clone = stage.archive.take_full_backup()
         stage.hosts.run(HOST, "systemctl", "start", "lossless-mysql-ha-full@mysqldump")
         _execute(stage, "ALTER INSTANCE ROTATE INNODB MASTER KEY")

@@ -9,7 +9,7 @@ from ..backup.manifest import PHYSICAL, Manifest
 from ..coerce import utc
 from ..gtid import GtidSet, union
 from ..units import format_duration, format_size
-from .model import FINISHED, STARTED, Checkpoint, HostState
+from .model import FINISHED, MIGRATION, STARTED, Checkpoint, HostState
 from .plan import Plan, clone_rounds
 
 DEPLOY_SECONDS = 180.0
@@ -40,7 +40,9 @@ def forecast(
         yield f"Resuming the restore {checkpoint.run_id}."
     yield f"Backup: {full.name} ({format_size(full.data_size)}) of {checkpoint.source_cluster}."
     yield f"Target: the state of {utc(restored_to)} on timeline {timeline}."
-    if checkpoint.is_copy:
+    if checkpoint.source_cluster == MIGRATION:
+        yield f"The copy becomes the cluster {checkpoint.cluster}, which is read-only until the cutover."
+    elif checkpoint.is_copy:
         yield f"The copy becomes the cluster {checkpoint.cluster}, with its events disabled."
     elif discarded:
         yield f"Discarded: {len(discarded)} transactions, which stay restorable from the repository ({discarded})."

@@ -20,7 +20,7 @@ _ACCOUNTS = """SELECT u.User AS user, u.Host AS host FROM mysql.user u
     WHERE u.User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')
     ORDER BY NOT EXISTS (SELECT 1 FROM mysql.role_edges r WHERE r.FROM_USER = u.User AND r.FROM_HOST = u.Host), 1, 2"""
 _TABLESPACES = (
-    "SELECT NAME AS name, IF(ZIP_PAGE_SIZE, ZIP_PAGE_SIZE, PAGE_SIZE) AS block"
+    "SELECT NAME AS name, IF(ZIP_PAGE_SIZE, ZIP_PAGE_SIZE, PAGE_SIZE) AS block, ENCRYPTION AS encrypted"
     " FROM information_schema.INNODB_TABLESPACES WHERE SPACE_TYPE = 'General' AND NAME <> 'mysql' ORDER BY 1"
 )
 
@@ -42,6 +42,7 @@ def dump_tablespaces(session: Session, *, within: float) -> bytes:
     """Dump the general tablespaces. They are restored into the data directory, wherever their files were."""
     return _file(
         f"CREATE TABLESPACE {identifier(str(row['name']))} FILE_BLOCK_SIZE = {int(row['block'])}".encode()
+        + (b" ENCRYPTION = 'Y'" if row["encrypted"] == "Y" else b"")
         for row in session.query(_TABLESPACES, within=within)
     )
 
