@@ -71,6 +71,7 @@
         msg: >-
           {{ 'mysql_ha_upgrade_tasks determines the release' if lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks')
           else ('will upgrade to ' ~ server_upgrade_release) if server_upgrade_due | bool else 'the latest release is installed' }}
+          {{- lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_accept') | map('regex_replace', '^', '; accepted: ') | join }}
 
 - name: Take and verify a backup before an upgrade to another series
   hosts: &backup_hosts "{{ query('lossless.mysql_ha.hosts', 'backup', optional=true, skippable=true) }}"

@@ -117,3 +117,9 @@ def test_jobs_use_the_newest_revision_of_the_inventory():
     (play,) = yaml.safe_load((AWX / "configure.yml").read_text())
     (project,) = (task["awx.awx.project"] for task in play["tasks"] if "awx.awx.project" in task)
     assert project["scm_update_on_launch"] is True
+
+
+def test_manual_names_the_release_that_has_the_rulebooks_source():
+    rulebook = (AWX.parent / "eda" / "rulebooks" / "mysql_ha.yml").read_text()
+    assert "eda.builtin.webhook" in rulebook
+    assert "ansible-rulebook 1.2.1" in (AWX.parents[1] / "docs" / "events.md").read_text()

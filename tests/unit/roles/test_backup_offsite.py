@@ -70,3 +70,9 @@ def test_old_rclone_is_refused(before: str, installed: str | None, refused: bool
 def test_only_units_that_start_mysqld_admit_its_file_capability(unit: str, bounding_set: str) -> None:
     lines = rendered(f"{unit}.service.j2", backup_python="python3").splitlines()
     assert {f"CapabilityBoundingSet={bounding_set}", "AmbientCapabilities=", "NoNewPrivileges=yes"} <= set(lines)
+
+
+def test_dry_run_has_the_user_and_restrictions_of_the_real_backup() -> None:
+    restrictions = [rendered(f"{unit}.service.j2", backup_python="python3") for unit in ("full@", "full-check@")]
+    real, dry = (text.partition("\nUser=")[2] for text in restrictions)
+    assert real == dry and "ProtectSystem=strict" in dry
