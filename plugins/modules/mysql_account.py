@@ -173,7 +173,8 @@ notes:
     password hash: protect its password like that data. XA_RECOVER_ADMIN lists the XA transactions that are prepared at
     a dump's snapshot. MySQL lets any account commit or roll back a transaction whose XID it knows."
   - "V(xtrabackup): BACKUP_ADMIN, PROCESS, RELOAD, LOCK TABLES and REPLICATION CLIENT, as Percona XtraBackup requires.
-    SELECT and EVENT read the status and the scheduled events. SERVICE_CONNECTION_ADMIN allows the admin port. RELOAD
+    SELECT on C(performance_schema), C(mysql) and C(lossless_ha) reads the status. REFERENCES and EVENT list tables and
+    events. SERVICE_CONNECTION_ADMIN allows the admin port. RELOAD
     also allows C(RESET BINARY LOGS AND GTIDS), which is why V(backup) does not have it."
   - "V(stream): for the binlog archiver. REPLICATION SLAVE receives the binlog, which contains every changed row.
     REPLICATION CLIENT lists the server's binlogs. SELECT on C(lossless_ha) and on two tables of C(performance_schema)

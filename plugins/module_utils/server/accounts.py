@@ -87,9 +87,12 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     ),
     XTRABACKUP: (
         (
-            "SELECT, PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, EVENT, BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN",
+            "PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, EVENT, REFERENCES, BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN",
             "*.*",
         ),
+        ("SELECT", "performance_schema.*"),
+        ("SELECT", "mysql.*"),
+        ("SELECT", f"{SCHEMA}.*"),
     ),
     STREAM: (
         ("REPLICATION SLAVE, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN", "*.*"),

@@ -20,6 +20,7 @@ from drills.comeback.stage import failed_result
 from drills.disaster import run as disaster
 from drills.distance import run as distance
 from drills.group import run as group
+from drills.lifecycle import run as lifecycle
 from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
 from drills.unattended import run as unattended
@@ -223,6 +224,7 @@ def test_makefile_knows_the_drills() -> None:
         *run.DRILLS,
         *unattended.DRILLS,
         *backup.DRILLS,
+        *lifecycle.DRILLS,
         *disaster.DRILLS,
         *distance.DRILLS,
     }

@@ -45,6 +45,7 @@ VALUES: dict[str, Any] = {
     "server_stop_budget": 15,
     "server_stop_timeout": 600,
     "__server_tls_directory": "/etc/lossless-mysql-ha/tls",
+    "__server_has_keyring": False,
 }
 
 

@@ -68,6 +68,16 @@ def test_custom_upgrade_tasks_always_run() -> None:
 
 @pytest.mark.parametrize(("release", "stays"), [("8.4.7", True), ("9.7.4", False), ("8.0.45", False)])
 def test_another_series_is_refused(release: str, stays: bool) -> None:
-    condition = CHECK_TASKS["Upgrade | Refuse a different release series"]["ansible.builtin.assert"]["that"]
+    condition = CHECK_TASKS["Upgrade | Refuse a release of another series than expected"]["ansible.builtin.assert"][
+        "that"
+    ]
     known = {"server_upgrade_release": release, "__server_version": "8.4.5"}
     assert evaluated("server", trust_as_template(f"{{{{ {condition} }}}}"), known) is stays
+
+
+@pytest.mark.parametrize(("release", "accepted"), [("8.4.7", True), ("8.0.45", False), ("9.7.4", False)])
+def test_named_series_must_be_the_one_on_offer(release: str, accepted: bool) -> None:
+    task = CHECK_TASKS["Upgrade | Refuse a release of another series than expected"]
+    known = {"server_upgrade_release": release, "__server_version": "8.0.40", "mysql_ha_upgrade_series": 8.4}
+    condition = trust_as_template(f"{{{{ {task['ansible.builtin.assert']['that']} }}}}")
+    assert evaluated("server", condition, known) is accepted

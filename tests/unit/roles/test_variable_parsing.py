@@ -174,6 +174,7 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_group_password": "a: b",
     "mysql_ha_router_password": "@host",
     "mysql_ha_drill_password": "drill",
+    "mysql_ha_source_password": "source",
     "mysql_ha_journal_directory": "/srv/journal",
     "mysql_ha_report_directory": "/srv/out",
     "mysql_ha_drill_report_directory": "/srv/drill",
