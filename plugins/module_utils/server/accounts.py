@@ -87,7 +87,8 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     ),
     XTRABACKUP: (
         (
-            "PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, EVENT, REFERENCES, BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN",
+            "PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, EVENT, REFERENCES, BACKUP_ADMIN"
+            ", SERVICE_CONNECTION_ADMIN",
             "*.*",
         ),
         ("SELECT", "performance_schema.*"),

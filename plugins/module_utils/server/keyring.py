@@ -41,7 +41,9 @@ def installation(mysqld: str, options: tuple[str, ...] = ()) -> Mapping[str, str
     """Return the directories that mysqld derives from its own path and ``options``; empty if it cannot be run."""
     try:
         done = subprocess.run(
-            [mysqld, "--no-defaults", *options, "--verbose", "--help"],
+            # Under its own name, mysqld would load its manifest, and create a missing keyring file.
+            [f"{mysqld}-help", "--no-defaults", *options, "--verbose", "--help"],
+            executable=mysqld,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,

@@ -1,5 +1,6 @@
 ---
-# Configures component_keyring_file. mysqld loads it at its next start.
+# Checks that the server can use component_keyring_file, and creates its file.
+# This precedes any run of mysqld as root, which would create a missing file as its own.
 - name: Keyring | Look for an existing keyring
   ansible.builtin.command:
     argv: >-
@@ -34,6 +35,7 @@
     group: mysql
     mode: "0600"
 
-- name: Keyring | Install the component's configuration and the manifest
+- name: Keyring | Let only mysql use the keyring file
   lossless.mysql_ha.mysql_host_files:
-    files: "{{ __server_keyring.files | map('combine', {'owner': 'root', 'group': 'root', 'mode': '0644'}) | list }}"
+    files:
+      - {path: "{{ __server_keyring_file }}", state: permissions, owner: mysql, group: mysql, mode: "0600"}

@@ -28,14 +28,18 @@
         - name: Adopt an existing server
           ansible.builtin.import_tasks: adopt.yml
 
+        - name: Prepare the keyring
+          ansible.builtin.include_tasks: keyring.yml
+          when: __server_has_keyring
+
         - name: Validate the new configuration
           ansible.builtin.import_tasks: validate_config.yml
 
         - name: Install the certificates
           ansible.builtin.import_tasks: tls.yml
 
-        - name: Configure the keyring
-          ansible.builtin.include_tasks: keyring.yml
+        - name: Configure the keyring component
+          ansible.builtin.include_tasks: keyring_manifest.yml
           when: __server_has_keyring
 
         - name: Write the configuration

@@ -26,7 +26,10 @@
 
     # An unpacked release has a plugin directory of its own.
     - name: Upgrade | Configure the keyring for the new release
-      ansible.builtin.include_tasks: keyring.yml
+      ansible.builtin.include_tasks: "{{ __server_step }}"
+      loop: [keyring.yml, keyring_manifest.yml]
+      loop_control:
+        loop_var: __server_step
       when: __server_has_keyring
 
     - name: Upgrade | Start mysqld

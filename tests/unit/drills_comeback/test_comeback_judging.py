@@ -229,7 +229,12 @@ def test_makefile_knows_the_drills() -> None:
         *distance.DRILLS,
     }
     managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
-    assert managed and set(managed[1].split()) == {*unattended.DRILLS, *disaster.DRILLS, "$(ROUTED_DRILLS)"}
+    assert managed and set(managed[1].split()) == {
+        *unattended.DRILLS,
+        *disaster.DRILLS,
+        *lifecycle.DRILLS,
+        "$(ROUTED_DRILLS)",
+    }
 
 
 def test_every_rewind_fault_point_has_a_case() -> None:
