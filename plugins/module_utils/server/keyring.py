@@ -37,12 +37,12 @@ def configuration(path: str) -> str:
 
 
 @functools.cache
-def installation(mysqld: str, options: tuple[str, ...] = ()) -> Mapping[str, str]:
-    """Return the directories that mysqld derives from its own path and ``options``; empty if it cannot be run."""
+def installation(mysqld: str) -> Mapping[str, str]:
+    """Return the directories that mysqld derives from its own path; empty if it cannot be run."""
     try:
         done = subprocess.run(
             # Under its own name, mysqld would load its manifest, and create a missing keyring file.
-            [f"{mysqld}-help", "--no-defaults", *options, "--verbose", "--help"],
+            [f"{mysqld}-help", "--no-defaults", "--verbose", "--help"],
             executable=mysqld,
             stdin=subprocess.DEVNULL,
             capture_output=True,

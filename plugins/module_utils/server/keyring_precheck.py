@@ -46,7 +46,8 @@ def problems(facts: Facts, path: str, datadir: str) -> Iterator[str]:
     """Yield each reason against using the keyring file ``path``, with its fix. Pure."""
     if not facts.installed:
         yield (
-            f"{keyring.COMPONENT}.so is not in {os.path.dirname(facts.configuration_path)}. Install it, or set"
+            f"{keyring.COMPONENT}.so is not in {os.path.dirname(facts.configuration_path) or 'its plugin directory'}."
+            " Install it, or set"
             " plugin_dir in this host's own option file: for components, basedir is not enough."
         )
     if facts.others:
@@ -74,13 +75,12 @@ def problems(facts: Facts, path: str, datadir: str) -> Iterator[str]:
 
 def inspect_host(mysqld: str, options: Sequence[str], path: str, datadir: str, unix_socket: str) -> Facts:
     """:param options: what ``my_print_defaults mysqld`` prints."""
+    given = [(name.replace("_", "-"), value) for name, _equals, value in (each.partition("=") for each in options)]
     # mysqld loads the manifest's components before it applies basedir.
-    locating = tuple(each for each in options if each.replace("_", "-").startswith("--plugin-dir="))
-    plugins = keyring.installation(mysqld, locating).get("plugin-dir", "")
+    plugins = dict(given).get("--plugin-dir") or keyring.installation(mysqld).get("plugin-dir", "")
     manifest_path, configuration_path = f"{mysqld}.my", os.path.join(plugins, f"{keyring.COMPONENT}.cnf")
     configuration = _read_json(configuration_path)
-    early = (each.partition("=") for each in options)
-    loaded = [value for name, _equals, value in early if name.replace("_", "-") == "--early-plugin-load"]
+    loaded = [value for name, value in given if name == "--early-plugin-load"]
     return Facts(
         manifest_path,
         configuration_path,
