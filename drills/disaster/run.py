@@ -51,17 +51,16 @@ def mutants_of(scenario: str) -> list[str]:
     return [name for name, mutant in MUTANTS.items() if mutant.drill == scenario]
 
 
-def run(
-    scenario: str,
-    cases: Sequence[str],
-    seed: int,
-    mutant: str = "",
-    *,
-    drills: Mapping[str, Drill] = DRILLS,
-    titles: Mapping[str, str] = judge.TITLES,
-) -> int:
+def run(scenario: str, cases: Sequence[str], seed: int, mutant: str = "") -> int:
     """Run a drill and return the exit status: 0 if all checks pass."""
-    drill, began_at = drills[scenario], time.time()
+    return run_drill(scenario, DRILLS[scenario], cases, seed, mutant=mutant, titles=judge.TITLES)
+
+
+def run_drill(
+    scenario: str, drill: Drill, cases: Sequence[str], seed: int, *, mutant: str, titles: Mapping[str, str]
+) -> int:
+    """Like ``run``, for any drill whose cases take a ``Stage``."""
+    began_at = time.time()
     asked, rounds, version = list(cases or list(drill.cases)[:1]), [], ""
     log_progress(f"{scenario}: seed {seed}")
     for name in asked:

@@ -35,4 +35,4 @@ TITLES = {
 
 def run(scenario: str, seed: int) -> int:
     """Run a drill and return the exit status: 0 if all checks pass."""
-    return disaster.run(scenario, (), seed, drills=DRILLS, titles=TITLES)
+    return disaster.run_drill(scenario, DRILLS[scenario], (), seed, mutant="", titles=TITLES)
