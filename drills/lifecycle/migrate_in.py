@@ -17,7 +17,7 @@ from drills.disaster.stage import Stage, settled
 from drills.lifecycle import checks
 from lab import existing_server, spare_hosts
 
-_OPTIONS = "/etc/mysql/mysql.conf.d/60-source.cnf"
+_OPTIONS = "/etc/mysql/mysql.conf.d/zz-source.cnf"
 _START = f"""set -e
 printf '[mysqld]\\nautocommit=1\\nbind_address=*\\nserver_id=77\\ngtid_mode=ON\\n' > {_OPTIONS}
 printf 'enforce_gtid_consistency=ON\\nbinlog_format=ROW\\nplugin_load_add=mysql_clone.so\\n' >> {_OPTIONS}
