@@ -34,6 +34,13 @@ from {package}.repository import Repository
 found = repository_reader.read(Repository.open(sys.argv[1])).fulls
 print(json.dumps([[full.name, full.problem, str(full.manifest.gtids)] for full in found]))
 """
+_INTACT = """
+import hashlib, json, pathlib, sys
+for manifest in pathlib.Path(sys.argv[1]).glob("full/*/manifest.json"):
+    files = [(manifest.parent / each["path"], each["sha256"]) for each in json.loads(manifest.read_text())["files"]]
+    if all(path.exists() and hashlib.sha256(path.read_bytes()).hexdigest() == digest for path, digest in files):
+        print(manifest.parent.name)
+"""
 
 
 class Deployed:
@@ -47,11 +54,11 @@ class Deployed:
     def start(self) -> None:
         self._hosts.run(HOST, "systemctl", "start", "--no-block", self._unit)
 
-    def kill(self) -> bool:
-        """Kill the unit and all its processes, like a power failure. Return whether it was still running."""
+    def kill(self) -> None:
+        """Kill the unit and all its processes, like a power failure."""
         # The kill fails if the unit has already ended.
         self._hosts.run(HOST, "systemctl", "kill", "--signal=KILL", self._unit, check=False)
-        return self._end() != "success"
+        self._end()
 
     def finish(self) -> None:
         if self._end() != "success":
@@ -78,6 +85,10 @@ class Deployed:
             return dict.fromkeys(self.directories(), GtidSet())
         found = json.loads(self.run_python(_LIST.format(package=_PACKAGE)))
         return {name: GtidSet.parse(gtids) for name, problem, gtids in found if not problem}
+
+    def intact(self) -> list[str]:
+        """Return the backups whose files all match their manifest, whether or not they are listed yet."""
+        return self.run_python(_INTACT).split()
 
     def directories(self) -> list[str]:
         """Return the backup directories, complete or not."""
@@ -112,10 +123,12 @@ def _one(cluster: Cluster, host: Deployed, chance: random.Random, mutant: str) -
         moment = took * chance.uniform(0.1, 0.8)
         host.start()
         time.sleep(moment)
-        if host.kill():
+        host.kill()
+        completed = set(host.intact()) - known
+        if not completed:
             break
         # This backup was faster than the first and completed before the kill.
-        took, known = moment, known | set(host.listed())
+        took, known = moment, known | completed
     interrupted = set(host.listed(mutant)) - known
     host.start()
     host.finish()
