@@ -31,7 +31,8 @@ def command(program: str, directory: str) -> list[str]:
     installed = installation(program)
     links = os.path.join(directory, _LINKS)
     # The program may have been upgraded since the last start.
-    shutil.rmtree(links, ignore_errors=True)
+    if os.path.exists(links):
+        shutil.rmtree(links)
     os.mkdir(links, 0o700)
     for name in os.listdir(installed["plugin-dir"]):
         if ".so" in name:

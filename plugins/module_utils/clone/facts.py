@@ -10,6 +10,7 @@ from typing import Callable, Optional
 from ..errors import HaError
 from ..server import accounts, keyring
 from ..server.deadline import Deadline
+from ..server.read import ACTIVE_PLUGINS
 from ..server.schema import SCHEMA
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import Member
@@ -23,7 +24,6 @@ _VARIABLES = (
     "SELECT LOWER(VARIABLE_NAME) AS name, VARIABLE_VALUE AS value FROM performance_schema.global_variables"
     " WHERE VARIABLE_NAME IN ({names})"
 )
-_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 _INSTALLED = "SELECT LOWER(name) AS name FROM mysql.plugin"
 _SIZE = """SELECT COALESCE(SUM(ALLOCATED_SIZE), 0) AS data,
         COALESCE(SUM(ENCRYPTION = 'Y'), 0) + @@GLOBAL.innodb_redo_log_encrypt AS encrypted
@@ -101,7 +101,7 @@ def read_clone_facts(
     placeholders = ", ".join(["%s"] * len(names))
     rows = session.query(_VARIABLES.format(names=placeholders), names, within=deadline.left)
     variables = {str(row["name"]): str(row["value"]) for row in rows}
-    plugins = frozenset(str(row["name"]) for row in session.query(_PLUGINS, within=deadline.left))
+    plugins = frozenset(str(row["name"]) for row in session.query(ACTIVE_PLUGINS, within=deadline.left))
     size = session.one(_SIZE, within=deadline.left)
     tables = session.one(_TABLES, within=deadline.left)
     threads = session.query(_THREADS, within=deadline.left)

@@ -32,7 +32,7 @@ from ..refusal import Refusal
 from ..replication.facts import read_facts
 from ..server import xa
 from ..server.executed import executed
-from ..server.read import read_state
+from ..server.read import ACTIVE_PLUGINS, read_state
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import Member
 from . import channel, preflight
@@ -48,7 +48,6 @@ _GLOBAL_GRANT = re.compile(r"GRANT (.+?) ON \*\.\* ")
 # The members have their own root account.
 _ACCOUNTS = """SELECT CONCAT(User, '@', Host) AS name, plugin, SHA2(authentication_string, 256) AS hash FROM mysql.user
     WHERE account_locked = 'N' AND (User, Host) <> ('root', 'localhost') AND LEFT(User, 9) <> 'lossless_'"""
-_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 
 OnProgress = Callable[[str], None]
 
@@ -153,8 +152,8 @@ def replicate(migration: Migration, on_progress: OnProgress) -> dict[str, Any]:
             "migration_differs",
             f"the members do not match the source: {formatting.headline(report)}",
             evidence={"report": report},
-            next_step="The source still takes the writes. Fix what the report names and run the playbook again; if rows"
-            " differ, start over (docs/migrate-in.md).",
+            next_step="Fix what the report names, and run the playbook again. If rows differ, start over"
+            " (docs/migrate-in.md).",
         )
     return {"changed": any(attached), "comparison": formatting.headline(report)}
 
@@ -167,7 +166,7 @@ def _compare_accounts(source: Session, members: Sequence[Session]) -> None:
 
     wanted = accounts(source)
     for each in members:
-        plugins = {str(row["name"]) for row in each.query(_PLUGINS, within=WITHIN)}
+        plugins = {str(row["name"]) for row in each.query(ACTIVE_PLUGINS, within=WITHIN)}
         reasons = list(preflight.check_accounts(wanted, accounts(each), plugins))
         if reasons:
             raise Refusal.of(reasons).as_error()
@@ -200,7 +199,10 @@ def cut_over(migration: Migration, run_id: str) -> dict[str, Any]:
             restored = {**checkpoint.restored, "gtid_executed": str(final), "last_at": time.time(), CUT_OVER: True}
             checkpoint = file.write(checkpoint, restored=restored)
             reach("migration:recorded")
-        _require_same(source, (), checkpoint.base)
+        else:
+            # An operator may have opened the source again since the run was interrupted.
+            with _fenced(source):
+                _require_same(source, (), checkpoint.base)
         for each in members:
             channel.detach(each)
     return progress(checkpoint)
@@ -243,7 +245,7 @@ def _require_same(source: Session, members: Sequence[Session], final: GtidSet) -
                 evidence={"member": each.name, "more": str(more)},
                 next_step="Stop what writes to it, and start over (docs/migrate-in.md).",
             )
-    if members and xa.prepared(source, within=WITHIN):
+    if xa.prepared(source, within=WITHIN):
         raise HaError(
             "migration_source_busy",
             "the source has prepared XA transactions, which could still be committed there",

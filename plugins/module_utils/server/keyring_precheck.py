@@ -14,9 +14,8 @@ import os
 import sys
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
-from ..errors import HaError
 from . import keyring
-from .session import Login, Session
+from .session import ConnectFailed, Login, Session
 
 _WITHIN = 30.0
 _KEEP = "Set mysql_ha_keyring to present for this host, which keeps it."
@@ -105,7 +104,7 @@ def _read_json(path: str) -> Mapping[str, Any]:
 
 def _active(unix_socket: str) -> list[str]:
     """Return the active keyrings; none if the server is not running."""
-    with contextlib.suppress(HaError):
+    with contextlib.suppress(ConnectFailed):
         session = Session.connect("this server", "localhost", 0, Login("root", unix_socket=unix_socket), within=_WITHIN)
         with contextlib.closing(session):
             return [str(row["name"]) for row in session.query(keyring.ACTIVE, within=_WITHIN)]

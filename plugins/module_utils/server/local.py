@@ -23,7 +23,7 @@ from typing import Any, Mapping, Optional, Sequence
 from ..errors import HaError
 from . import keyring, local_account
 from .option_files import parse_option_file, read_with_includes
-from .read import read_state
+from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
 from .settings import drift, filters
 from .state import ON, ServerState
@@ -135,7 +135,6 @@ _ONLINE = (
     "SELECT 1 FROM performance_schema.replication_group_members"
     " WHERE MEMBER_ID = @@GLOBAL.server_uuid AND MEMBER_STATE = 'ONLINE'"
 )
-_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 
 
 def status(
@@ -160,7 +159,7 @@ def status(
         state,
         options=options,
         running=running,
-        plugins=[str(row["name"]) for row in session.query(_PLUGINS, within=within)],
+        plugins=[str(row["name"]) for row in session.query(ACTIVE_PLUGINS, within=within)],
         replicas=int(session.one(_REPLICAS, within=within)["n"]),
         schemas=[str(row["name"]) for row in session.query(_SCHEMAS, within=within)],
         file_changed_at=changed_at,

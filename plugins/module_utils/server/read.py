@@ -15,6 +15,8 @@ from .deadline import Deadline
 from .session import Row, Session, Statement, StatementFailed
 from .state import Applier, Receiver, SemiSync, ServerState
 
+ACTIVE_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
+
 _IDENTITY = (
     "server_uuid",
     "server_id",

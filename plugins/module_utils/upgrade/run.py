@@ -9,12 +9,12 @@ from typing import Collection, Sequence
 
 from ..backup import definitions
 from ..refusal import Refusal
+from ..server.read import ACTIVE_PLUGINS
 from ..server.session import Login, Session
 from .checks import Definition, Facts, find_reasons, is_upgraded
 from .series import Series
 
 _WITHIN = 600.0
-_PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
 _ACCOUNTS = "SELECT CONCAT(User, '@', Host) AS name, plugin FROM mysql.user WHERE account_locked = 'N'"
 _FLOAT_COUNTERS = """SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) AS name
     FROM information_schema.COLUMNS WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%%auto_increment%%'"""
@@ -57,7 +57,7 @@ def read_facts(session: Session, options: Sequence[str]) -> Facts:
 
     server = session.one("SELECT @@innodb_fast_shutdown AS fast, @@read_only AS read_only", within=_WITHIN)
     accounts = {str(row["name"]): str(row["plugin"]) for row in session.query(_ACCOUNTS, within=_WITHIN)}
-    facts = Facts(session.version, options, names(_PLUGINS), str(server["fast"]), accounts)
+    facts = Facts(session.version, options, names(ACTIVE_PLUGINS), str(server["fast"]), accounts)
     if server["read_only"]:
         return facts
     return dataclasses.replace(

@@ -87,3 +87,22 @@ def test_accounts_must_exist_and_be_able_to_log_in():
 def test_grants_of_8_0_are_loaded_into_a_later_series(version, expected):
     grant = b"GRANT ROLE_ADMIN,%s,SYSTEM_USER ON *.* TO `SET_USER_ID`@`localhost`;;\n"
     assert current_privileges(grant % b"SET_USER_ID", Dialect(version)) == grant % expected
+
+
+@pytest.mark.parametrize(("source_has", "resumes"), [("1-9", True), ("1-10", False)])
+def test_resumed_cutover_fences_a_source_that_was_opened_again(tmp_path, monkeypatch, source_has, resumes):
+    source = mock.Mock()
+    source.one.return_value = {"read_only": 0, "super_read_only": 0}
+    monkeypatch.setattr(run, "executed", lambda session, within: f"{UUID}:{source_has}")
+    monkeypatch.setattr(run.xa, "prepared", lambda session, within: ())
+    monkeypatch.setattr(run, "channel", mock.Mock())
+    file, restored = CheckpointFile(str(tmp_path / "into")), {"gtid_executed": f"{UUID}:1-9", run.CUT_OVER: True}
+    file.write(Checkpoint("id", "ledger", MIGRATION, {}, 0.0, restored=restored))
+    migration = SimpleNamespace(
+        into=file.into, connect=lambda: contextlib.nullcontext(source), sessions=lambda: contextlib.nullcontext([None])
+    )
+    with contextlib.nullcontext() if resumes else pytest.raises(HaError, match="takes writes again"):
+        run.cut_over(migration, "id")
+    last = "SET PERSIST super_read_only = ON" if resumes else "SET GLOBAL read_only = OFF"
+    assert source.execute.call_args == mock.call(last, within=run.WITHIN)
+    assert run.channel.detach.called == resumes
