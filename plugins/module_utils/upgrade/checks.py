@@ -12,9 +12,11 @@ from ..server.dialect import version_tuple
 from .series import Series
 
 NATIVE = "mysql_native_password"
+_RESTRICT_FK = "restrict_fk_on_non_standard_key"
 _LISTED = 20
 _NO_CLEAN_SHUTDOWN = "2"
 _ON = ("", "1", "on", "force", "force_plus_permanent")
+_OFF = ("0", "off", "false")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +38,7 @@ class Facts:
     :param accounts: the authentication plugin of each account that is not locked.
     :param float_counters: the FLOAT and DOUBLE columns with AUTO_INCREMENT.
     :param prefix_partitions: the columns of a PARTITION BY KEY that are indexed by a prefix.
+    :param nonstandard_keys: the foreign keys that do not reference exactly the columns of a unique key.
     """
 
     version: str
@@ -46,6 +49,7 @@ class Facts:
     definitions: Sequence[Definition] = ()
     float_counters: Sequence[str] = ()
     prefix_partitions: Sequence[str] = ()
+    nonstandard_keys: Sequence[str] = ()
 
 
 def is_upgraded(version: str, target: Series) -> bool:
@@ -66,6 +70,7 @@ def find_reasons(facts: Facts, target: Series) -> Iterator[Reason]:
         return
     yield from _configuration(facts, target)
     yield from _accounts(facts, target)
+    yield from _foreign_keys(facts, target)
     yield from _definitions(facts.definitions, target)
     yield from _if_any(
         "upgrade_table_unsupported",
@@ -133,6 +138,22 @@ def _accounts(facts: Facts, target: Series) -> Iterator[Reason]:
         users,
         "On the primary: ALTER USER ... IDENTIFIED WITH caching_sha2_password BY 'password'."
         + (keep if target.has_native_password else ""),
+    )
+
+
+def _foreign_keys(facts: Facts, target: Series) -> Iterator[Reason]:
+    restricted = target.restricts_foreign_keys
+    for name, value in _options(facts):
+        option = re.fullmatch(f"(?:loose_)?(?:(skip_|disable_)|enable_)?{_RESTRICT_FK}", name)
+        if option:
+            restricted = target.restricts_foreign_keys and bool(option[1]) == (value in _OFF)
+    yield from _if_any(
+        "upgrade_foreign_key_nonstandard",
+        f"these foreign keys reference no whole unique key, so MySQL {target.name} would refuse to create them, and to"
+        " alter or rename the tables that they reference",
+        facts.nonstandard_keys if restricted else (),
+        "Add a unique key on exactly the referenced columns, in their order, or drop the foreign key. Or keep them: add"
+        f" loose_{_RESTRICT_FK}: false to server_settings, and run site.",
     )
 
 

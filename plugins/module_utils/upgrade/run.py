@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Collection, Sequence
+from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from ..backup import definitions
 from ..refusal import Refusal
@@ -24,6 +24,11 @@ _PREFIX_PARTITIONS = """SELECT DISTINCT CONCAT_WS('.', s.TABLE_SCHEMA, s.TABLE_N
     WHERE s.SUB_PART IS NOT NULL AND s.INDEX_NAME = 'PRIMARY' AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
     AND (COALESCE(p.PARTITION_EXPRESSION, '') = '' OR FIND_IN_SET(CAST(s.COLUMN_NAME AS BINARY),
         CAST(REPLACE(p.PARTITION_EXPRESSION, '`', '') AS BINARY)))"""
+_FOREIGN_KEYS = """SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', CONSTRAINT_NAME, ')') AS name,
+    REFERENCED_TABLE_SCHEMA AS parent_schema, REFERENCED_TABLE_NAME AS parent, REFERENCED_COLUMN_NAME AS col
+    FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL ORDER BY ORDINAL_POSITION"""
+_INDEXES = """SELECT TABLE_SCHEMA AS parent_schema, TABLE_NAME AS parent, INDEX_NAME AS name, NON_UNIQUE AS non_unique,
+    COLUMN_NAME AS col, SUB_PART AS prefix FROM information_schema.STATISTICS ORDER BY SEQ_IN_INDEX"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,7 +55,7 @@ def check(unix_socket: str, options: Sequence[str], target: Series, accepted: Co
 
 
 def read_facts(session: Session, options: Sequence[str]) -> Facts:
-    """Read the server's configuration. Definitions are replicated, so they are read only on the primary."""
+    """Read the server's configuration. Definitions are replicated, so most are read only on the primary."""
 
     def names(statement: str) -> list[str]:
         return [str(row["name"]) for row in session.query(statement, within=_WITHIN)]
@@ -58,6 +63,8 @@ def read_facts(session: Session, options: Sequence[str]) -> Facts:
     server = session.one("SELECT @@innodb_fast_shutdown AS fast, @@read_only AS read_only", within=_WITHIN)
     accounts = {str(row["name"]): str(row["plugin"]) for row in session.query(_ACCOUNTS, within=_WITHIN)}
     facts = Facts(session.version, options, names(ACTIVE_PLUGINS), str(server["fast"]), accounts)
+    # Whether they are allowed depends on each server's own options.
+    facts = dataclasses.replace(facts, nonstandard_keys=_find_nonstandard_keys(session))
     if server["read_only"]:
         return facts
     return dataclasses.replace(
@@ -71,3 +78,28 @@ def read_facts(session: Session, options: Sequence[str]) -> Facts:
             for each in definitions.read(session, within=_WITHIN, live=True)
         ],
     )
+
+
+def _find_nonstandard_keys(session: Session) -> list[str]:
+    """Return the foreign keys whose parent table exists, and has no unique key of exactly the referenced columns."""
+    foreign_keys = _group_columns(session.query(_FOREIGN_KEYS, within=_WITHIN))
+    if not foreign_keys:
+        return []
+    indexes = session.query(_INDEXES, within=_WITHIN)
+    parents = {(row["parent_schema"], row["parent"]) for row in indexes}
+    unique_keys = _group_columns(row for row in indexes if not row["non_unique"])
+    unique = {(schema, table, columns) for (schema, table, _name), columns in unique_keys.items()}
+    return [
+        name
+        for (schema, table, name), columns in foreign_keys.items()
+        if (schema, table) in parents and (schema, table, columns) not in unique
+    ]
+
+
+def _group_columns(rows: Iterable[Mapping[str, Any]]) -> dict[tuple[str, str, str], tuple[str, ...]]:
+    """Return the columns of each key. A prefix or an expression is the empty name, which no column has."""
+    keys: dict[tuple[str, str, str], tuple[str, ...]] = {}
+    for row in rows:
+        key = (row["parent_schema"], row["parent"], row["name"])
+        keys[key] = (*keys.get(key, ()), "" if row.get("prefix") else (row["col"] or "").lower())
+    return keys

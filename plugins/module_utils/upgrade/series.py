@@ -22,6 +22,7 @@ class Series:
     :param oldest: the oldest series whose data directory it upgrades.
     :param removed_syntax: a regular expression for upper-case SQL without strings and comments.
     :param has_native_password: ``mysql_native_password`` can still be enabled.
+    :param restricts_foreign_keys: it is the first series with ``restrict_fk_on_non_standard_key``.
     """
 
     number: tuple[int, int]
@@ -32,6 +33,7 @@ class Series:
     removed_functions: frozenset[str]
     removed_syntax: str = ""
     has_native_password: bool = False
+    restricts_foreign_keys: bool = False
 
     @property
     def name(self) -> str:
@@ -57,6 +59,7 @@ _ALL = (
         removed_syntax=r"\b(?:(?:START|STOP|RESET) SLAVE|SHOW SLAVE (?:STATUS|HOSTS)|CHANGE MASTER TO|RESET MASTER"
         r"|SHOW MASTER (?:STATUS|LOGS)|PURGE MASTER LOGS|FLUSH HOSTS)\b",
         has_native_password=True,
+        restricts_foreign_keys=True,
     ),
     Series(
         (9, 7),

@@ -23,7 +23,7 @@
         # Other values are left out, because they may be secret.
         options: >-
           {{ __server_print_defaults.stdout.splitlines()
-             | map('regex_replace', '^(--(?![a-z_-]*(native.password|authentication.policy))[^=]*)=.*', '\1') | list }}
+             | map('regex_replace', '^(--(?![a-z_-]*(native.password|authentication.policy|restrict.fk))[^=]*)=.*', '\1') | list }}
         accept: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_accept') }}"
         socket: "{{ server_socket }}"
       register: __server_compatible

@@ -3,7 +3,10 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks import Definition, Facts, find_reasons
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.series import SERIES
 
@@ -72,3 +75,61 @@ def test_definitions(series, kind, sql, expected):
 def test_backslash_ends_no_string_with_no_backslash_escapes():
     program = Definition("shop.x", "SELECT '\\' AS manual, ''", sql_mode="NO_BACKSLASH_ESCAPES")
     assert codes("8.4", definitions=[program]) == ["syntax_removed"]
+
+
+def foreign_key_reasons(indexes, referenced, options=(), series="8.4", read_only=0):
+    """Check a server with one foreign key. ``indexes``: the parent's, as (is unique, columns); ``a(5)`` is a prefix."""
+    parent = {"parent_schema": "shop", "parent": "product"}
+    rows = {
+        "KEY_COLUMN_USAGE": [{**parent, "name": "shop.item (fk)", "col": each} for each in referenced],
+        "NON_UNIQUE": [
+            {**parent, "name": str(number), "non_unique": not unique, "col": column, "prefix": prefix}
+            for number, (unique, columns) in enumerate(indexes)
+            for column, prefix in (("a", 5) if each == "a(5)" else (each, None) for each in columns)
+        ],
+    }
+    session = mock.Mock(version={"8.4": "8.0.40", "9.7": "8.4.6"}[series])
+    session.one.return_value = {"fast": 1, "read_only": read_only}
+    session.query.side_effect = lambda sql, **_how: next((found for word, found in rows.items() if word in sql), [])
+    with mock.patch.object(run.definitions, "read", return_value=[]):
+        return list(find_reasons(run.read_facts(session, options), SERIES[series]))
+
+
+@pytest.mark.parametrize(
+    ("indexes", "referenced", "refused"),
+    [
+        ([(True, "a")], "a", False),
+        ([(True, "Ab")], "aB", False),
+        ([(False, "a"), (True, "ab"), (True, "a")], "a", False),
+        ([], "a", False),
+        ([(True, "b"), (False, "a")], "a", True),
+        ([(True, "ab")], "a", True),
+        ([(True, "a"), (False, "ab")], "ab", True),
+        ([(True, "ab"), (False, "ba")], "ba", True),
+        ([(True, ["a(5)"]), (False, "a")], "a", True),
+        ([(True, ["a", None])], "a", True),
+    ],
+)
+def test_foreign_key_must_reference_exactly_a_unique_key(indexes, referenced, refused):
+    found = [(each.code, each.evidence) for each in foreign_key_reasons(indexes, referenced)]
+    assert found == [("upgrade_foreign_key_nonstandard", {"found": ["shop.item (fk)"]})] * refused
+
+
+@pytest.mark.parametrize(
+    ("options", "refused"),
+    [
+        (["--loose_restrict_fk_on_non_standard_key=OFF"], False),
+        (["--loose-restrict-fk-on-non-standard-key=0"], False),
+        (["--loose-skip-restrict-fk-on-non-standard-key"], False),
+        (["--loose_restrict_fk_on_non_standard_key"], True),
+        (["--loose-skip-restrict-fk-on-non-standard-key", "--loose_restrict_fk_on_non_standard_key=ON"], True),
+        ([], True),
+    ],
+)
+@pytest.mark.parametrize("read_only", [0, 1])
+def test_nonstandard_foreign_key_passes_on_a_server_that_allows_it(options, refused, read_only):
+    assert len(foreign_key_reasons([(False, "a")], "a", options, read_only=read_only)) == refused
+
+
+def test_nonstandard_foreign_key_does_not_stop_a_series_that_already_restricts_it():
+    assert not foreign_key_reasons([(False, "a")], "a", series="9.7")
