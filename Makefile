@@ -194,5 +194,5 @@ test: lab-up ## run everything except the long suites (test-long, drills, molecu
 	$(PYTEST) $(PARALLEL) -m "not long" tests/gates tests/unit tests/lab tests/integration tests/system $(PYTEST_ARGS)
 
 .PHONY: test-long
-test-long: deployed ## run the tests that take minutes each: interrupted clones, and the rejoin drills with their mutants
-	$(PYTEST) -m long tests/unit tests/integration tests/system $(PYTEST_ARGS)
+test-long: deployed ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
+	$(PYTEST) -m long tests/gates tests/unit tests/integration tests/system $(PYTEST_ARGS)

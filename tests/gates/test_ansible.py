@@ -22,6 +22,7 @@ def test_yamllint_finds_nothing(tree: Path) -> None:
     run(["yamllint", "--strict", "--format", "parsable", "."], cwd=tree)
 
 
+@pytest.mark.long
 def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
     run(
         [
@@ -39,6 +40,7 @@ def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
     )
 
 
+@pytest.mark.long
 @pytest.mark.timeout(SANITY_TIMEOUT)
 @pytest.mark.parametrize("which", ["--test", "--skip-test"], ids=["pylint", "the rest"])
 def test_sanity_finds_nothing(tree: Path, which: str) -> None:

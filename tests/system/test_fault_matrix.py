@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Three gate scenarios of the fault matrix, driven by the manager, on the lab that test_deploy.py deployed."""
+"""Gate scenarios of the fault matrix, driven by the manager, on the lab that test_deploy.py deployed."""
 
 from __future__ import annotations
 
