@@ -20,9 +20,9 @@
       ansible.builtin.assert:
         that: site_is_deployed and not site_needs_all_hosts | default(false)
         fail_msg: >-
-          Cannot reach {{ groups.lossless_unreachable | join(', ') }}, and
+          Cannot reach {{ groups.lossless_unreachable | sort | join(', ') }}, and
           {{ 'this playbook' if site_is_deployed else 'a first deployment' }} needs every host. Nothing was changed.
-          {{ hostvars[groups.lossless_unreachable | first].find_unreachable_probe.msg | default('') }}
+          {{ hostvars[groups.lossless_unreachable | sort | first].find_unreachable_probe.msg | default('') }}
         quiet: true
       vars:
         site_is_deployed: >-
@@ -220,7 +220,7 @@
     - name: Name the hosts that were left out
       ansible.builtin.debug:
         msg: >-
-          WARNING: {{ groups.lossless_unreachable | join(', ') }} could not be reached, and keep their old configuration. Run
+          WARNING: {{ groups.lossless_unreachable | sort | join(', ') }} could not be reached, and keep their old configuration. Run
           this playbook again when they are back.
       run_once: true
       when: groups.lossless_unreachable is defined
