@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The consistency check under load finds exactly the injected differences, and the drill detects its mutants.
 
-The first test is short; the others take minutes. They run on the lab that test_deploy.py deployed.
+They run on the lab that test_deploy.py deployed.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ from drills.reconcile.cases import CASES
 from drills.reconcile.mutants import MUTANTS
 
 from . import playbooks
+
+pytestmark = pytest.mark.long
 
 SHORT = ("--delay", "3", "--minutes", "1", "--rounds", "5")
 MANY = (*SHORT[:-1], "20")
@@ -34,14 +36,12 @@ def test_finds_exactly_the_injected_differences() -> None:
     assert planted["found"] == planted["planted"] >= 40 and planted["writes"] > 100
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("case", [case for case in CASES if case != "planted"])
 def test_case(case: str) -> None:
     code, report = run_drill(case, *SHORT)
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("mutant", list(MUTANTS))
 def test_mutant(mutant: str) -> None:
     """The mutant's case fails only the related checks, and the drill still cleans up."""
