@@ -24,6 +24,10 @@ options:
     description: Return the library's digest instead, to compare with that of M(lossless.mysql_ha.mysql_host_info).
     type: bool
     default: false
+  inline:
+    description: Return the compressed archive in base64 instead, for M(lossless.mysql_ha.mysql_host_library).
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -35,15 +39,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _raw:
-  description: The path of the archive, or the digest.
+  description: The path of the archive, the digest, or the archive itself.
   type: list
   elements: str
 """
 
+import base64
 import hashlib
 import io
 import os
 import tarfile
+import zlib
 from pathlib import Path
 from typing import Any
 
@@ -83,16 +89,23 @@ def archive(source: Path) -> bytes:
     return buffer.getvalue()
 
 
+def inline(content: bytes) -> str:
+    """Return an archive as the text that the module mysql_host_library takes."""
+    return base64.b64encode(zlib.compress(content, 1)).decode()
+
+
 class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
-        """Write the archive unless it exists, and return its path; or return the digest."""
+        """Write the archive unless it exists, and return its path; or return what an option asks for."""
         self.set_options(var_options=variables, direct=kwargs)
         source = Path(__file__).resolve().parent.parent / "module_utils"
         if self.get_option("digest"):
             return [library.digest(contents(source))]
         content = archive(source)
+        if self.get_option("inline"):
+            return [inline(content)]
         name = f"lossless-mysql-ha-{hashlib.sha256(content).hexdigest()[:16]}.tar"
         path = Path(constants.DEFAULT_LOCAL_TMP) / name
         if not path.exists():

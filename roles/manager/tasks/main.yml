@@ -12,9 +12,9 @@
       when: not __manager_host.paths[manager_ca_cert].exists
 
     - name: Install the library of the services
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.server
-        tasks_from: library
+      lossless.mysql_ha.mysql_host_library:
+        path: "{{ __manager_library }}"
+        archive: "{{ lookup('lossless.mysql_ha.library_archive', inline=true) }}"
       when: __manager_host.library != lookup('lossless.mysql_ha.library_archive', digest=true)
 
     - name: Configure and start the service

@@ -96,10 +96,10 @@ def test_unmounted_data_directory_is_not_initialized() -> None:
     assert "\nAssertPathExists=/var/lib/mysql/mysql\n" in render_sink("server", unit, {})
 
 
-def test_tar_is_installed_before_the_library_is_unpacked() -> None:
-    install, *_later = tasks("server", "library_install").values()
-    assert "tar" in install["vars"]["server_install"]
-    assert applies(install, **given()) and not applies(install)
+def test_no_task_needs_tar() -> None:
+    """Minimal installations lack it."""
+    files = [*CHECKOUT.glob("roles/*/tasks/*.yml"), *CHECKOUT.glob("playbooks/**/*.yml")]
+    assert files and not [file for file in files if re.search(r"\.unarchive:|\btar\b", file.read_text())]
 
 
 @pytest.mark.parametrize(
