@@ -35,7 +35,7 @@
   lossless.mysql_ha.mysql_host_info:
     packages: "{{ lookup('lossless.mysql_ha.value', 'manager_packages') }}"
     library: "{{ __manager_library }}"
-    paths: ["{{ manager_ca_cert }}"]
+    paths: ["{{ manager_ca_cert }}", "{{ manager_journal_directory }}"]
     last_change: "{{ __manager_restarts_for }}"
     units: ["{{ __manager_unit }}"]
     commands:
@@ -46,7 +46,7 @@
       unshared: [find, -H, "{{ manager_journal_directory }}", (, "!", -group, "{{ __manager_user }}", -o, "!", -type, l,
                  (, "!", -perm, "-660", -o, -perm, "/007", -o, -type, d, "!", -perm, "-110", ), ), -print, -quit]
       user: [getent, passwd, "{{ __manager_user }}"]
-      unowned: [find, "{{ __manager_config | dirname }}", -maxdepth, "1", -name, backup-host.*.json, "!", -user, "{{ __manager_user }}"]
+      owners: [find, "{{ __manager_config | dirname }}", -maxdepth, "1", -name, backup-host.*.json, -printf, "%u\\n"]
   register: __manager_host
 
 - name: Preflight | Install the packages

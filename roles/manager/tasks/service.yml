@@ -56,14 +56,16 @@
     follow: false
     group: "{{ __manager_user }}"
     mode: u+rwX,g+rwX,o-rwx
-  when: __manager_host.commands.unshared.rc != 0 or __manager_host.commands.unshared.stdout != ''
+  when:
+    - __manager_host.paths[manager_journal_directory].exists
+    - __manager_host.commands.unshared.rc != 0 or __manager_host.commands.unshared.stdout != ''
 
 - name: Service | Register the backup host
   ansible.builtin.import_tasks: register_backup_host.yml
 
 - name: Service | Set the owner of the registrations
   ansible.builtin.include_tasks: own_backup_hosts.yml
-  when: __manager_copied is changed or __manager_host.commands.unowned.rc != 0 or __manager_host.commands.unowned.stdout != ''
+  when: __manager_copied is changed or not __manager_owns_registrations
 
 - name: Service | Start or restart the manager
   ansible.builtin.include_tasks: restart.yml

@@ -7,6 +7,7 @@ __manager_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.ma
 __manager_state: /var/lib/lossless-mysql-ha-manager
 __manager_socket: /run/lossless-mysql-ha-manager/manager.sock
 __manager_journal_parent: /var/lib/lossless-mysql-ha
+__manager_owns_registrations: "{{ __manager_host.commands.owners.stdout.split() | difference([__manager_user]) | length == 0 }}"
 __manager_restarts_for:
   - "{{ __manager_library }}/**/*.py"
   - "{{ __manager_config }}"
@@ -20,7 +21,7 @@ __manager_is_settled: >-
   {{ __manager_host.commands.responses.rc == 0 and __manager_host.units[__manager_unit].values() is all
      and __manager_responses[0].started_at | default(0) | float >= __manager_host.last_change
      and __manager_responses[1].clusters | rejectattr('updated_at') | list | length == 0
-     and __manager_written is not changed and __manager_copied is not changed and __manager_host.commands.unowned.stdout == ''
+     and __manager_written is not changed and __manager_copied is not changed and __manager_owns_registrations
      and __manager_host.library == lookup('lossless.mysql_ha.library_archive', digest=true) }}
 
 # The clusters, with defaults for the keys that they omit.

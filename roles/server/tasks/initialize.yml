@@ -1,32 +1,28 @@
 ---
-- name: Initialize | List the contents of the data directory
-  ansible.builtin.find:
-    paths: "{{ __server_datadir }}"
-    file_type: any
-    hidden: true
-    excludes:
-      - lost+found
-  register: __server_datadir_content
+# Done during initialization, so that it creates no transaction and root never has an empty password.
+- name: Initialize | Write the init file that enables socket authentication for root, and list the data directory
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - path: "{{ __server_directory }}/initialize.sql"
+        content: |
+          -- Each statement in this file must be on one line.
+          UPDATE mysql.user SET plugin = 'auth_socket', authentication_string = '' WHERE User = 'root';
+        owner: root
+        group: root
+        mode: "0644"
+    read:
+      commands:
+        content: [find, -H, "{{ __server_datadir }}", -mindepth, "1", -maxdepth, "1", "!", -name, lost+found]
+  register: __server_init_file
 
 - name: Initialize | Require an empty data directory
   ansible.builtin.assert:
-    that: __server_datadir_content.matched == 0
+    that: __server_init_file.found.commands.content.stdout == ''
     fail_msg: >-
       Cannot initialize {{ __server_datadir }} on {{ inventory_hostname }}: it is not empty and has no data dictionary
       (mysql.ibd). If an interrupted initialization left these files, remove them and run the playbook again. If it
       holds data, repair it first.
     quiet: true
-
-# Done during initialization, so that it creates no transaction and root never has an empty password.
-- name: Initialize | Write the init file that enables socket authentication for root
-  ansible.builtin.copy:
-    content: |
-      -- Each statement in this file must be on one line.
-      UPDATE mysql.user SET plugin = 'auth_socket', authentication_string = '' WHERE User = 'root';
-    dest: "{{ __server_directory }}/initialize.sql"
-    owner: root
-    group: root
-    mode: "0644"
 
 - name: Initialize | Initialize the data directory
   ansible.builtin.command:

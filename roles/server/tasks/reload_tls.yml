@@ -1,5 +1,6 @@
 ---
-# Variable: __server_tls_files, the checksums of the certificate files.
+# Variables: __server_tls_files, the checksums of the certificate files; __server_is_just_started (optional), whether
+# mysqld was started after they were written.
 - name: Service | Load the certificate files into mysqld
   ansible.builtin.command:
     argv:
@@ -12,6 +13,7 @@
   environment:
     PYTHONPATH: "{{ __server_library }}"
   changed_when: true
+  when: not __server_is_just_started | default(false)
 
 - name: Service | Record the checksums of the loaded certificates
   lossless.mysql_ha.mysql_host_files:

@@ -8,6 +8,7 @@
     name: "{{ __server_unit }}"
     state: started
     enabled: true
+  register: __server_started
   when: not (__server_host.units[__server_unit].enabled and __server_host.units[__server_unit].active)
 
 # A server that was stopped could not be adopted earlier.
@@ -30,6 +31,8 @@
   ansible.builtin.include_tasks: reload_tls.yml
   vars:
     __server_tls_files: "{{ __server_configured.found }}"
+    # The module returns the status from before the start.
+    __server_is_just_started: "{{ __server_started.status.ActiveState | default('') in ['inactive', 'failed'] }}"
   when: __server_tls_needs_reload
 
 # A restarted replica logs in to its source again, which fails if its account has expired since the last login.

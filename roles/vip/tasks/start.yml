@@ -4,7 +4,8 @@
   ansible.builtin.systemd_service:
     name: "{{ __vip_boot_unit }}"
     enabled: true
-  when: not __vip_service.units[__vip_boot_unit].enabled
+  # Enabling the keeper also enables it.
+  when: __vip_service.units[__vip_unit].enabled and not __vip_service.units[__vip_boot_unit].enabled
 
 # A restarted keeper releases the VIP and takes it again about half a second later, so the VIP holder comes last.
 - name: Service | Start the keeper, or restart it if its files changed
@@ -12,7 +13,10 @@
     name: "{{ __vip_unit }}"
     state: "{{ 'restarted' if __vip_outdated else 'started' }}"
     enabled: true
-  throttle: 1
+  # One host at a time, unless no keeper is running.
+  throttle: >-
+    {{ 1 if ansible_play_hosts | map('extract', hostvars) | selectattr('__vip_service.units', 'defined')
+            | map(attribute='__vip_service.units') | map(attribute=__vip_unit) | selectattr('active') | list else 0 }}
   when: not __vip_holding and __vip_needs_start
 
 - name: Service | Start or restart the keeper on the VIP holder last
