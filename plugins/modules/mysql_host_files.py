@@ -50,6 +50,16 @@ options:
       secret:
         description: The content of a file that must not appear in a diff, a result or a log.
         type: str
+      generate:
+        description:
+          - A program and its arguments. If the file does not exist, its output becomes the content, and is treated as a
+            secret. It is not run in check mode.
+        type: list
+        elements: str
+      regenerate:
+        description: Whether to run O(files[].generate) even if the file exists.
+        type: bool
+        default: false
       validate:
         description:
           - A program and its arguments. It is run with the path of the new file as its last argument, and must
@@ -141,6 +151,8 @@ SPEC: dict[str, Any] = {
             "group": {"type": "str"},
             "content": {"type": "str"},
             "secret": {"type": "str", "no_log": True},
+            "generate": {"type": "list", "elements": "str"},
+            "regenerate": {"type": "bool", "default": False},
             "validate": {"type": "list", "elements": "str"},
         },
     },

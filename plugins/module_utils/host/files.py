@@ -36,6 +36,8 @@ class Entry:
     content: Optional[str] = None
     secret: Optional[str] = dataclasses.field(default=None, repr=False)
     validate: Optional[Sequence[str]] = None
+    generate: Optional[Sequence[str]] = None
+    regenerate: bool = False
 
     @property
     def data(self) -> bytes:
@@ -69,8 +71,8 @@ class _Permissions:
 def converge(entries: Sequence[Entry], *, dry: bool) -> list[Change]:
     """Converge the entries. systemd is reloaded after changed units, before the next file outside its directory.
 
-    :raises HaError: ``invalid_entry`` and ``unknown_owner`` before any change; ``file_error``, ``validation_failed``,
-        ``reload_failed``.
+    :raises HaError: ``invalid_entry`` and ``unknown_owner`` before any change; ``file_error``, ``generation_failed``,
+        ``validation_failed``, ``reload_failed``.
     """
     permissions = [_permissions(entry, dry=dry) for entry in entries]
     changes = []
@@ -81,7 +83,7 @@ def converge(entries: Sequence[Entry], *, dry: bool) -> list[Change]:
             if reload_due and not is_unit:
                 reload_due = False
                 _reload_systemd()
-            change = _converge(entry, wanted, dry=dry)
+            change = _converge(_generated(entry, dry=dry), wanted, dry=dry)
             if change is not None:
                 changes.append(change)
                 reload_due = is_unit and not dry
@@ -103,12 +105,13 @@ def file_error(error: OSError) -> HaError:
 
 def _permissions(entry: Entry, *, dry: bool) -> _Permissions:
     is_octal = 3 <= len(entry.mode) <= 5 and set(entry.mode) <= set("01234567") and entry.mode.startswith("0")
-    texts = [text for text in (entry.content, entry.secret) if text is not None]
+    texts = [text for text in (entry.content, entry.secret, entry.generate) if text is not None]
     if not is_octal or len(texts) != (entry.state == FILE):
         raise HaError(
             "invalid_entry",
-            f"{entry.path}: " + ("only a file has either content or secret" if is_octal else "the mode is not octal"),
-            next_step='Give a file its content or its secret, and write the mode in quotes, such as "0644".',
+            f"{entry.path}: "
+            + ("only a file has one of content, secret and generate" if is_octal else "the mode is not octal"),
+            next_step='Give a file exactly one of them, and write the mode in quotes, such as "0644".',
         )
     try:
         uid = pwd.getpwnam(entry.owner).pw_uid if entry.owner else _UNCHANGED
@@ -122,6 +125,22 @@ def _permissions(entry: Entry, *, dry: bool) -> _Permissions:
             ) from None
         uid = gid = _UNCHANGED  # Check mode has not created them.
     return _Permissions(uid, gid, int(entry.mode, 8))
+
+
+def _generated(entry: Entry, *, dry: bool) -> Entry:
+    """Resolve ``generate``. The program's output counts as a secret, because it may be a private key."""
+    if entry.generate is None:
+        return entry
+    if os.path.exists(entry.path) and not entry.regenerate:
+        return dataclasses.replace(entry, state=PERMISSIONS)
+    ended = programs.Ended(0) if dry else programs.run(entry.generate)
+    if ended.rc:
+        raise HaError(
+            "generation_failed",
+            f"cannot generate {entry.path}: {ended.stderr or f'exit status {ended.rc}'}",
+            next_step="Correct what the program reports, and run again.",
+        )
+    return dataclasses.replace(entry, secret=f"{ended.stdout}\n")
 
 
 def _converge(entry: Entry, wanted: _Permissions, *, dry: bool) -> Optional[Change]:

@@ -4,7 +4,7 @@
     files:
       - "{{ __server_tls_directory_entry }}"
       - {path: "{{ __server_tls_directory }}/ca.pem", content: "{{ __server_pem[0] }}", owner: root, group: root, mode: "0644"}
-      - "{{ __server_tls_key_entry | combine({'state': 'file', 'secret': __server_pem[1]}) }}"
+      - "{{ __server_tls_key_entry | combine({'secret': __server_pem[1]}) }}"
       - {path: "{{ __server_tls_directory }}/cert.pem", content: "{{ __server_pem[2] }}", owner: root, group: root, mode: "0644"}
   vars:
     __server_pem: >-

@@ -11,11 +11,12 @@
   ansible.builtin.include_tasks: tls_ca.yml
   when: __server_ca_pem.content is not defined
 
-- name: TLS | Install the CA certificate, and check the existing certificate against it
+- name: TLS | Install the CA certificate and a key, and check the existing certificate against them
   lossless.mysql_ha.mysql_host_files:
     files:
       - "{{ __server_tls_directory_entry }}"
-      - "{{ __server_tls_key_entry }}"
+      # The key is generated on this host and never leaves it.
+      - "{{ __server_tls_key_entry | combine({'generate': __server_tls_key_command}) }}"
       - path: "{{ __server_tls_directory }}/ca.pem"
         content: "{{ __server_ca_pem.content | b64decode }}"
         owner: root
@@ -35,6 +36,18 @@
           - "{{ __server_tls_directory }}/cert.pem"
         certified_key: [openssl, x509, -noout, -pubkey, -in, "{{ __server_tls_directory }}/cert.pem"]
         public_key: [openssl, pkey, -pubout, -in, "{{ __server_tls_directory }}/key.pem"]
+        csr:
+          - openssl
+          - req
+          - -new
+          - -key
+          - "{{ __server_tls_directory }}/key.pem"
+          - -utf8
+          - -subj
+          # The host names are in subjectAltName. The CN is only informational, and limited to 64 characters.
+          - "/CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
+  vars:
+    __server_tls_key_command: [openssl, genpkey, -algorithm, EC, -pkeyopt, "ec_paramgen_curve:P-256"]
   register: __server_tls_installed
 
 - name: TLS | Issue a new certificate

@@ -118,7 +118,7 @@ __server_tls_all_names: >-
      | reject('equalto', '') | unique | sort }}
 __server_tls_directory_entry: {path: "{{ __server_tls_directory }}", state: directory, owner: root, group: root, mode: "0755"}
 __server_tls_key_entry:
-  {path: "{{ __server_tls_directory }}/key.pem", state: permissions, owner: root, group: "{{ __server_tls_group }}", mode: "0640"}
+  {path: "{{ __server_tls_directory }}/key.pem", owner: root, group: "{{ __server_tls_group }}", mode: "0640"}
 __server_tls_paths: "{{ ['ca.pem', 'cert.pem', 'key.pem'] | map('regex_replace', '^', __server_tls_directory ~ '/') }}"
 # Holds the checksums of the files that mysqld has loaded. It is written last, so the next run completes an interrupted one.
 __server_tls_loaded: "{{ __server_tls_directory }}/in-use"

@@ -157,3 +157,25 @@ def test_module_reads_after_it_has_written(tmp_path):
     found = install_files({"files": [entry], "read": read}, False, print).values["found"]
     assert (found["contents"][path], found["commands"]["cat"]["stdout"]) == ("new", "new")
     assert install_files({"files": [entry], "read": None}, False, print).values == {"changed_paths": []}
+
+
+def test_a_file_is_generated_once_unless_asked_again(tmp_path):
+    key = tmp_path / "key"
+    program = [sys.executable, "-c", "import secrets; print(secrets.token_hex())"]
+    entry = Entry(str(key), "0600", generate=program)
+    assert changed(Entry(str(key), "0600", generate=["false"]), dry=True) == [str(key)] and not key.exists()
+    (change,) = converge([entry], dry=False)
+    first = key.read_text()
+    assert len(first) == 65 and first.strip() not in change.after and mode(key) == 0o600
+    assert changed(entry) == []
+    assert changed(Entry(str(key), "0640", generate=program)) and (key.read_text(), mode(key)) == (first, 0o640)
+    assert changed(Entry(str(key), "0640", generate=program, regenerate=True)) and key.read_text() != first
+
+
+def test_a_failed_generation_keeps_the_old_file(tmp_path):
+    file = tmp_path / "cert.pem"
+    file.write_text("old")
+    program = [sys.executable, "-c", "print('half'); exit('no CA key')"]
+    with pytest.raises(HaError, match="no CA key") as raised:
+        changed(Entry(str(file), "0644", generate=program, regenerate=True))
+    assert raised.value.code == "generation_failed" and file.read_text() == "old"
