@@ -9,10 +9,13 @@ import os
 import pwd
 import tarfile
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 from typing import Iterator
 
 from ..errors import HaError
 from . import files, library
+
+_WRITERS = 16
 
 
 def install(archive: str, directory: str, *, dry: bool) -> list[str]:
@@ -29,7 +32,13 @@ def install(archive: str, directory: str, *, dry: bool) -> list[str]:
             f"cannot read the library's archive: {error}",
             next_step="Pass the result of lookup('lossless.mysql_ha.library_archive', inline=true).",
         ) from None
-    return [change.path for change in files.converge(entries, dry=dry)]
+    changes = files.converge([each for each in entries if each.state == files.DIRECTORY], dry=dry)
+    # Concurrent syncs share their commits of the file system's journal.
+    with ThreadPoolExecutor(_WRITERS) as pool:
+        regular = (each for each in entries if each.state == files.FILE)
+        for changed in pool.map(lambda entry: files.converge([entry], dry=dry), regular):
+            changes += changed
+    return [change.path for change in changes]
 
 
 def _entries(archive: bytes, directory: str) -> Iterator[files.Entry]:

@@ -39,9 +39,7 @@
     last_change: "{{ __manager_restarts_for }}"
     units: ["{{ __manager_unit }}"]
     commands:
-      responses: [env, PYTHONDONTWRITEBYTECODE=1, "PYTHONPATH={{ __manager_library }}", "{{ manager_python }}", -c,
-                  "import json; from {{ __manager_package }}.ui.client import Client;
-                   print(json.dumps([Client().get('health'), Client().get('api', 'clusters')]))"]
+      responses: "{{ __manager_query }}"
       parent: [stat, --dereference, --format, "%U:%G %a", "{{ __manager_journal_parent }}"]
       unshared: [find, -H, "{{ manager_journal_directory }}", (, "!", -group, "{{ __manager_user }}", -o, "!", -type, l,
                  (, "!", -perm, "-660", -o, -perm, "/007", -o, -type, d, "!", -perm, "-110", ), ), -print, -quit]

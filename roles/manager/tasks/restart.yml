@@ -25,7 +25,6 @@
     state: "{{ 'restarted' if __manager_said.status != -1 and __manager_outdated else 'started' }}"
     enabled: "{{ __manager_starts or omit }}"
   throttle: 1
-  register: __manager_started
   when:
     - __manager_starts or __manager_said.status != -1
     - __manager_outdated or not __manager_files.units[__manager_unit].values() is all

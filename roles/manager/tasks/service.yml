@@ -1,13 +1,15 @@
 ---
 # A module that ran here earlier may have created it with its own umask.
-- name: Service | Create the default parent directory of the failover journals
+- name: Service | Set the permissions of the default parent directory of the failover journals
   ansible.builtin.file:
     path: "{{ __manager_journal_parent }}"
     state: directory
     owner: root
     group: root
     mode: "0755"
-  when: manager_journal_directory is match(__manager_journal_parent ~ '/') and __manager_host.commands.parent.stdout != 'root:root 755'
+  when:
+    - manager_journal_directory is match(__manager_journal_parent ~ '/')
+    - __manager_host.commands.parent.stdout not in ['', 'root:root 755']
 
 - name: Service | Install the directories, the configuration, the CLI and the unit
   lossless.mysql_ha.mysql_host_files:

@@ -14,6 +14,17 @@ __manager_restarts_for:
   - "{{ __manager_config | dirname }}/backup-host.*.json"
   - /etc/systemd/system/{{ __manager_unit }}.service
 
+# Prints the responses of /health and /api/clusters, and fails unless the manager is healthy.
+__manager_query:
+  - env
+  - PYTHONDONTWRITEBYTECODE=1
+  - "PYTHONPATH={{ __manager_library }}"
+  - "{{ manager_python }}"
+  - -c
+  - >-
+    import json; from {{ __manager_package }}.ui.client import Client;
+    print(json.dumps([Client().get('health'), Client().get('api', 'clusters')]))
+
 # A manager that preflight.yml found healthy and up to date, and whose files this run has not changed, is left running.
 # It is verified by the responses that were read then.
 __manager_responses: "{{ __manager_host.commands.responses.stdout | from_json }}"

@@ -235,6 +235,14 @@ def test_foreign_response_counts_as_unreachable(session: Session, monkeypatch: A
         assert session.run("status") == 3 and "is not from a manager" in session.err
 
 
+def test_failed_health_check_gives_its_reason(session: Session, monkeypatch: Any) -> None:
+    from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import routes
+
+    reply = routes.as_json({"healthy": False, "reason": "polling is late"}, 503)
+    monkeypatch.setattr(routes, "answer", lambda *_arguments: reply)
+    assert session.run("status") == 3 and "it is not healthy: polling is late" in session.err
+
+
 def test_usage_error_exits_with_2(session: Session, capsys: Any) -> None:
     for wrong in (
         [],

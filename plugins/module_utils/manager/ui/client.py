@@ -89,6 +89,8 @@ class Client:
             raise self._unreachable(f"the response (status {status}) is not from a manager") from error
         if status < 400:
             return answer
+        if isinstance(answer, dict) and answer.get("healthy") is False:
+            raise self._unreachable(f"it is not healthy: {answer.get('reason')}")
         if not isinstance(answer, dict) or not isinstance(answer.get("code"), str):
             raise self._unreachable(f"the response (status {status}) is not from a manager")
         evidence = answer.get("evidence")
