@@ -2,6 +2,7 @@
 """Commands that ``roles/server`` runs on the local server through its socket: ``python3 -m ...local COMMAND``.
 
 * ``adopt``: ensure that the host's root user can log in, even if MySQL's root has a password (``local_account.py``).
+  With ``--config``, it adds the result of ``status`` if that can be read.
 * ``status``: report the server's state, whether its option file has changes that need a restart, and its drift from the
   required settings. Read-only.
 * ``resume``: after a replica restarts, start replication and wait until it runs.
@@ -14,6 +15,7 @@ Every command prints one JSON object. ``pending`` and ``describe`` are pure.
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import sys
@@ -259,11 +261,12 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     login = Login(args.user, unix_socket=args.socket)
     if args.command == "adopt":
         # Read the MySQL root password, if any, from stdin: an argument would be visible in the process list.
-        _print_json(
-            local_account.adopt(
-                login, sys.stdin.readline().rstrip("\n"), _option_files(), dry=args.check, within=args.within
-            )
-        )
+        password = sys.stdin.readline().rstrip("\n")
+        answer = local_account.adopt(login, password, _option_files(), dry=args.check, within=args.within)
+        if args.config and answer["answers"]:
+            with contextlib.suppress(HaError), contextlib.closing(_connect(login, 0.0)) as session:
+                answer["status"] = _status(session, args)
+        _print_json(answer)
         return 0
     try:
         session = _connect(login, 0.0 if args.command == "status" else args.within)
@@ -272,9 +275,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return 0 if args.command == "status" else 1
     try:
         if args.command == "status":
-            answer = status(
-                session, args.config, args.acknowledgement, within=args.within, keyring_file=args.keyring_file
-            )
+            answer = _status(session, args)
         elif args.command == "resume":
             answer = resume(session, acknowledge=args.acknowledge, within=args.within)
         elif args.command == "online":
@@ -288,6 +289,10 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         session.close()
     _print_json(answer)
     return 0
+
+
+def _status(session: Session, args: argparse.Namespace) -> dict[str, Any]:
+    return status(session, args.config, args.acknowledgement, within=args.within, keyring_file=args.keyring_file)
 
 
 def _option_files() -> dict[str, dict[str, str]]:

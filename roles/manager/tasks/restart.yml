@@ -18,15 +18,17 @@
   delay: 1
   changed_when: false
   check_mode: false
+  when: __manager_files.units[__manager_unit].active
 
 - name: Service | Start the manager, or restart it if its files changed
   ansible.builtin.systemd_service:
     name: "{{ __manager_unit }}"
-    state: "{{ 'restarted' if __manager_said.status != -1 and __manager_outdated else 'started' }}"
+    state: "{{ 'restarted' if __manager_responds and __manager_outdated else 'started' }}"
     enabled: "{{ __manager_starts or omit }}"
   throttle: 1
   when:
-    - __manager_starts or __manager_said.status != -1
+    - __manager_starts or __manager_responds
     - __manager_outdated or not __manager_files.units[__manager_unit].values() is all
   vars:
+    __manager_responds: "{{ __manager_said.status | default(-1) != -1 }}"
     __manager_outdated: "{{ __manager_said.json.started_at | default(0) | float < __manager_files.last_change }}"

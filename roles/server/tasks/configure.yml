@@ -49,7 +49,7 @@
       checksums: "{{ __server_tls_paths }}"
       contents: ["{{ __server_tls_loaded }}"]
       commands:
-        status: "{{ __server_status_command + ['--config', __server_config] if __server_had_access else ['true'] }}"
+        status: "{{ __server_status_command + ['--config', __server_config] if __server_access.answers else ['true'] }}"
   register: __server_configured
 
 - name: Configure | Configure AppArmor and SELinux

@@ -5,7 +5,7 @@
     packages: "{{ __server_wanted_packages }}"
     library: "{{ __server_library }}"
     paths: >-
-      {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile] }}
+      {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile, server_socket] }}
     units: ["{{ __server_unit }}"]
     commands:
       admin_address: [getent, ahosts, "{{ server_admin_address }}"]

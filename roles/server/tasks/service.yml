@@ -14,11 +14,15 @@
 # A server that was stopped could not be adopted earlier.
 - name: Service | Grant the host's root user socket access
   ansible.builtin.include_tasks: adopt.yml
+  vars:
+    __server_is_configured: true
   when: not __server_access.answers
 
-- name: Service | Record the status that was read with the configuration
+- name: Service | Record the status that was read with the access or the configuration
   ansible.builtin.set_fact:
-    __server_status: "{{ __server_early.stdout | from_json if __server_early.rc == 0 and __server_early.stdout else {'answers': false} }}"
+    __server_status: >-
+      {{ __server_access.status
+         | default(__server_early.stdout | from_json if __server_early.rc == 0 and __server_early.stdout else {'answers': false}) }}
   vars:
     __server_early: "{{ __server_configured.found.commands.status }}"
 

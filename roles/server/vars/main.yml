@@ -21,11 +21,13 @@ __server_adopt_command: "{{ __server_run_module + [__server_package ~ '.server.l
 __server_had_access: >-
   {{ __server_host.commands.access.rc == 0
      and __server_host.commands.access.stdout | from_json == {'answers': true, 'runs': true, 'made': []} }}
-__server_access: "{{ (__server_host.commands.access if __server_had_access else __server_adopted).stdout | from_json }}"
+__server_access: >-
+  {{ (__server_host.commands.access if __server_had_access else __server_adopted).stdout
+     | default('{"answers": false, "runs": false}') | from_json }}
+__server_status_options: >-
+  {{ ['--acknowledgement', server_acknowledgement] + (['--keyring-file', __server_keyring_file] if __server_has_keyring else []) }}
 __server_status_command: >-
-  {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket,
-                            '--acknowledgement', server_acknowledgement]
-     + (['--keyring-file', __server_keyring_file] if __server_has_keyring else []) }}
+  {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket] + __server_status_options }}
 __server_has_keyring: "{{ lookup('lossless.mysql_ha.value', 'server_keyring') == 'file' }}"
 __server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
 __server_keyring: "{{ __server_keyring_found.stdout | from_json }}"

@@ -31,4 +31,5 @@
   ansible.builtin.systemd_service:
     name: "{{ __vip_health_unit }}"
     state: "{{ 'started' if __vip_health_port | int else 'stopped' }}"
-  when: __vip_needs_start or __vip_health_differs
+  # A restart of the keeper starts them too.
+  when: (__vip_needs_start or __vip_health_differs) and not (__vip_outdated and __vip_health_port | int)

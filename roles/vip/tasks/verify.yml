@@ -1,11 +1,13 @@
 ---
-- name: Verify | Wait for the keeper to write its status
-  ansible.builtin.slurp:
-    src: "{{ __vip_status }}"
+- name: Verify | Wait for the keeper to write its status, and for the health checks
+  lossless.mysql_ha.mysql_host_info:
+    contents: ["{{ __vip_status }}"]
+    units: ["{{ __vip_health_unit }}"]
   register: __vip_verified
   until: >-
     __vip_verified is success
-    and __vip_now.started_at >= __vip_service.last_change
+    and (__vip_verified.units[__vip_health_unit].active or not __vip_health_port | int)
+    and __vip_now.started_at | default(0) >= __vip_service.last_change
     and (__vip_now.reason_code != 'starting' or __vip_now.trouble | length > 0)
     and not __vip_hook_runs
   retries: "{{ vip_verify_timeout | int + (vip_hook_timeout | int if __vip_hook else 0) }}"

@@ -26,7 +26,7 @@ __vip_needs_start: "{{ __vip_units_are_loaded and (__vip_outdated or not __vip_s
 __vip_health_differs: "{{ __vip_service.units[__vip_health_unit].active != (__vip_health_port | int > 0) }}"
 # A keeper that was left running, and has no hook to wait for, is verified by the status that service.yml has read.
 __vip_is_settled: "{{ not (__vip_needs_start or __vip_hook) and __vip_found.reason_code != 'starting' }}"
-__vip_now: "{{ __vip_found if __vip_is_settled else __vip_verified.content | b64decode | from_json }}"
+__vip_now: "{{ __vip_found if __vip_is_settled else __vip_verified.contents[__vip_status] | default('{}', true) | from_json }}"
 
 __vip_entries: >-
   {%- set entries = [] -%}

@@ -59,6 +59,7 @@ REGISTERED: dict[str, Any] = {
         "paths": {
             "/etc/apparmor.d/usr.sbin.mysqld": {"exists": True},
             "/etc/mysql/mysql.conf.d/zz-lossless.cnf": {"exists": False},
+            "/run/mysqld/mysqld.sock": {"exists": True},
         },
         "missing_packages": [],
         "commands": {"access": {"rc": 1, "stdout": ""}},

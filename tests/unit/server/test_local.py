@@ -4,10 +4,13 @@
 from __future__ import annotations
 
 import dataclasses
+import io
+import json
 from typing import Any
 from unittest import mock
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Receiver, SemiSync, ServerState
@@ -95,3 +98,28 @@ def test_admin_channel_is_reloaded_only_if_it_has_a_certificate(certificate: str
     local.reload_tls(session, within=1.0)
     statements = ["ALTER INSTANCE RELOAD TLS", "ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin"]
     assert [call.args[0] for call in session.execute.call_args_list] == statements[:reloads]
+
+
+@pytest.mark.parametrize(
+    ("options", "answers", "readable", "expected"),
+    [
+        (["--config", "my.cnf"], True, True, {"config": "my.cnf"}),
+        (["--config", "my.cnf"], True, False, None),
+        (["--config", "my.cnf"], False, True, None),
+        ([], True, True, None),
+    ],
+)
+def test_adopt_adds_the_status_on_request(monkeypatch, capsys, options, answers, readable, expected):
+    def status(_session, config, *_arguments, **_options):
+        if not readable:
+            raise HaError("statement_failed", "lost connection")
+        return {"config": config}
+
+    monkeypatch.setattr("sys.stdin", io.StringIO("\n"))
+    monkeypatch.setattr(local.local_account, "adopt", lambda *_arguments, **_options: {"answers": answers})
+    monkeypatch.setattr(local, "_option_files", dict)
+    monkeypatch.setattr(local, "_connect", lambda *_arguments: io.StringIO())
+    monkeypatch.setattr(local, "status", status)
+    assert local.main(["adopt", *options]) == 0
+    printed = json.loads(capsys.readouterr().out)
+    assert (printed["answers"], printed.get("status")) == (answers, expected)
