@@ -102,6 +102,11 @@ def test_routine_operation_examples(runner):
     runner.shell(runner.db3, "test -e /srv/copies/*/mysql.ibd; rm -r /srv/copies")
 
 
+def test_host_examples(runner):
+    runner.run(*(runner.play(runner.db1, module) for module in ("host_info", "host_files", "host_library")))
+    runner.shell(runner.db1, "test -s /etc/example/client.cnf; rm -r /etc/example")
+
+
 def test_backup_and_table_recovery_examples(runner):
     db1, play = runner.db1, runner.play
     deploy(runner.cluster.hosts)
