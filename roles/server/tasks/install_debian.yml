@@ -56,6 +56,5 @@
     PERCONA_TELEMETRY_DISABLE: "1"
   register: __server_apt
   changed_when: true
-  # Check mode does not update the package index, which may be empty on a new host.
-  failed_when: __server_apt is failed and not (ansible_check_mode and 'No package matching' in __server_apt.msg)
+  failed_when: __server_apt is failed and not (ansible_check_mode and __server_apt.msg is search(__server_apt_unprepared))
   when: __server_packages_found.missing_packages | length > 0

@@ -4,7 +4,7 @@
   ansible.builtin.apt:
     update_cache: true
   changed_when: false
-  when: ansible_facts.os_family == 'Debian'
+  when: ansible_facts.os_family == 'Debian' and not ansible_check_mode
 
 # On RHEL 8 the dnf library exists only for a Python that is too old for Ansible, so the package modules do not work.
 - name: Packages | Install with the package module
@@ -12,8 +12,7 @@
     name: "{{ server_install }}"
     state: present
   register: __server_package_result
-  # Check mode does not update the package index, which may be empty on a new host.
-  failed_when: __server_package_result is failed and not (ansible_check_mode and 'No package matching' in __server_package_result.msg)
+  failed_when: __server_package_result is failed and not (ansible_check_mode and __server_package_result.msg is search(__server_apt_unprepared))
   when: not __server_without_module
   vars: &family
     __server_without_module: >-

@@ -28,6 +28,8 @@ __server_status_options: >-
   {{ ['--acknowledgement', server_acknowledgement] + (['--keyring-file', __server_keyring_file] if __server_has_keyring else []) }}
 __server_status_command: >-
   {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket] + __server_status_options }}
+# Errors in check mode on a new host: it neither updates the package index nor installs python3-apt.
+__server_apt_unprepared: No package matching|python3-apt must be installed
 __server_has_keyring: "{{ lookup('lossless.mysql_ha.value', 'server_keyring') == 'file' }}"
 __server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
 __server_keyring: "{{ __server_keyring_found.stdout | from_json }}"

@@ -209,7 +209,7 @@ def variables(place: str, given: Mapping[str, Any], own: Mapping[str, Any] | Non
         "ansible_play_hosts": GROUPS["mysql"],
         "ansible_play_hosts_all": GROUPS["mysql"],
         "ansible_managed": "managed",
-        "ansible_check_mode": False,
+        "ansible_check_mode": given.get("ansible_check_mode", False),
     }
 
 

@@ -73,6 +73,8 @@ def test_the_package_index_is_updated_only_for_a_missing_package(missing: list[s
     assert applies(install, __server_packages_found={"missing_packages": missing}) is updated
     update = tasks("server", "packages_missing")["Packages | Update the package index"]
     assert applies(update) and not applies(update, **given("9"))
+    # In check mode, the module fails on a minimal host, which lacks python3-apt.
+    assert not applies(update, ansible_check_mode=True)
 
 
 def test_percona_repositories_cover_its_dependencies() -> None:
