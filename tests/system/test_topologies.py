@@ -237,7 +237,10 @@ def recover_table(stage):
 
 @case
 def point_in_time(stage):
-    assert "removed" in stage.run("point_in_time", mysql_ha_restore_state="absent").output.lower()
+    list_copies = (stage.cluster.backup, "ls", "/var/lib/lossless-mysql-ha-restored")
+    assert stage.hosts.run(*list_copies)
+    stage.run("point_in_time", mysql_ha_restore_state="absent")
+    assert not stage.hosts.run(*list_copies)
 
 
 @case
