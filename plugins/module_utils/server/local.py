@@ -264,6 +264,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         password = sys.stdin.readline().rstrip("\n")
         answer = local_account.adopt(login, password, _option_files(), dry=args.check, within=args.within)
         if args.config and answer["answers"]:
+            # The adoption has succeeded. Without this key the role runs the command status, which reports the error.
             with contextlib.suppress(HaError), contextlib.closing(_connect(login, 0.0)) as session:
                 answer["status"] = _status(session, args)
         _print_json(answer)

@@ -18,7 +18,7 @@
     __server_is_configured: true
   when: not __server_access.answers
 
-- name: Service | Record the status that was read with the access or the configuration
+- name: Service | Record the server status, if an earlier task has read it
   ansible.builtin.set_fact:
     __server_status: >-
       {{ __server_access.status
