@@ -17,6 +17,8 @@ import observer
 import pymysql
 import pytest
 
+from tests.unit.ports import reserve_port
+
 MAC, PEER = bytes.fromhex("02005e000001"), bytes.fromhex("02005e000002")
 SOURCE, TARGET = ipaddress.IPv4Address("192.0.2.1"), ipaddress.IPv4Address("192.0.2.10")
 SOURCE6, TARGET6 = ipaddress.IPv6Address("fe80::1"), ipaddress.IPv6Address("2001:db8::ab:cdef")
@@ -177,7 +179,11 @@ def test_a_vanished_host_is_reconnected_in_the_background() -> None:
 
 
 def test_write_port_probe_lists_open_ports_without_completing_a_connection() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as two:
+    with (
+        reserve_port() as reserved,
+        socket.create_server(reserved.getsockname()) as one,
+        socket.create_server(("127.0.0.1", 0)) as two,
+    ):
         ports = observer.WritePorts([("db1", *one.getsockname()), ("db2", *two.getsockname())])
 
         def sample() -> Any:

@@ -13,9 +13,12 @@ import socket
 import ssl
 import struct
 import threading
+import weakref
 from collections.abc import Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import probe
+
+from tests.unit.ports import reserve_port
 
 _SSL = 0x800
 # LONG_PASSWORD, LONG_FLAG, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, MULTI_RESULTS, PLUGIN_AUTH and related flags
@@ -107,9 +110,9 @@ def failure(errno: int, message: str, sequence: int = 1) -> bytes:
 
 
 class FakeMysqld:
-    """A fake server. ``close`` simulates a killed mysqld: the port and all connections are closed."""
+    """A fake server. ``close`` simulates a killed mysqld: all connections are closed, and new ones refused."""
 
-    def __init__(self, answer: Columns, *, tls: ssl.SSLContext | None = None, port: int = 0) -> None:
+    def __init__(self, answer: Columns, *, tls: ssl.SSLContext | None = None) -> None:
         self.columns = answer
         self.tls = tls
         self.mute = threading.Event()
@@ -122,8 +125,10 @@ class FakeMysqld:
         self._talk = threading.Event()
         self._talk.set()
         self._connections: set[socket.socket] = set()
-        self._listener = socket.create_server(("127.0.0.1", port), backlog=128)
-        self.port: int = self._listener.getsockname()[1]
+        reservation = reserve_port()
+        weakref.finalize(self, reservation.close)
+        self.port: int = reservation.getsockname()[1]
+        self._listener = socket.create_server(("127.0.0.1", self.port), backlog=128)
         self._open = True
         threading.Thread(target=self._accept, daemon=True).start()
 

@@ -11,11 +11,11 @@ import json
 import os
 import re
 import select
-import socket
 import subprocess
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Optional
@@ -38,6 +38,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui impor
 )
 
 from tests.unit.backup.world import World, schedule
+from tests.unit.ports import reserve_port
 
 from .config_samples import cluster_file, manager_file
 from .test_cli import Session
@@ -61,8 +62,11 @@ class Host:
         self.log: list[str] = []
         site = answers.CatalogueHandler(world.write(place), TOKEN, 15, lambda: world.now)
         self._listeners = http_service.Listeners()
+        reservation = reserve_port()
+        weakref.finalize(self, reservation.close)
         self.port = self._listeners.listen(
-            "127.0.0.1", 0, http_service.Site(site.answer, lambda _priority, line: self.log.append(line), "it", 4)
+            *reservation.getsockname(),
+            http_service.Site(site.answer, lambda _priority, line: self.log.append(line), "it", 4),
         )
         self.url = f"http://127.0.0.1:{self.port}"
 
@@ -110,10 +114,10 @@ def test_catalogue_service_requires_token(tmp_path: Path) -> None:
     assert caught.value.code == "token_unset"
 
 
-def test_catalogue_process_serves_until_stopped(tmp_path: Path) -> None:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+def test_catalogue_process_serves_until_stopped(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    reservation = reserve_port()
+    request.addfinalizer(reservation.close)
+    port = reservation.getsockname()[1]
     repository = schedule(NOW).write(tmp_path / "r")
     given = {"directory": repository.directory, "cluster": "ledger", "token": TOKEN, "listen_port": port}
     path = tmp_path / "catalogue.json"

@@ -191,6 +191,16 @@ def test_broken_connection_wakes_loop_and_reconnects_immediately(world: World, m
     assert (silence.kind, silence.alive) == (REFUSED, False)
 
 
+def test_closed_fake_server_keeps_its_port() -> None:
+    """Otherwise a fake server of a parallel test can get the port, and respond in place of the dead one."""
+    peer = FakeMysqld(columns(1))
+    peer.close()
+    with socket.socket() as other, pytest.raises(OSError, match="Address already in use"):
+        other.bind(("127.0.0.1", peer.port))
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(("127.0.0.1", peer.port))
+
+
 def test_connection_loss_during_tick_is_the_poll_result(world: World, make: Callable[..., FakeMysqld]) -> None:
     make(1)
     make(2)
