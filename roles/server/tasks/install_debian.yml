@@ -1,9 +1,8 @@
 ---
 - name: Install | Install python3-debian to manage repositories
-  ansible.builtin.apt:
-    name: python3-debian
-    update_cache: true
-    cache_valid_time: 3600
+  ansible.builtin.include_tasks: packages.yml
+  vars:
+    server_install: [python3-debian]
   when: server_install_from in ['mysql_repository', 'percona_repository']
 
 - name: Install | Add the MySQL repository
@@ -14,7 +13,7 @@
     suites: "{{ server_mysql_apt_suite }}"
     components: "{{ server_mysql_apt_component }}"
     signed_by: "{{ server_mysql_key }}"
-  when: server_install_from == 'mysql_repository'
+  when: server_install_from == 'mysql_repository' and __server_can_add_repository
 
 - name: Install | Add the Percona repository
   ansible.builtin.deb822_repository:
@@ -24,7 +23,7 @@
     suites: "{{ server_percona_apt_suite }}"
     components: main
     signed_by: "{{ server_percona_key }}"
-  when: server_install_from == 'percona_repository'
+  when: server_install_from == 'percona_repository' and __server_can_add_repository
 
 - name: Install | Add the repository of Percona's dependencies
   ansible.builtin.deb822_repository:
@@ -34,7 +33,7 @@
     suites: "{{ server_percona_apt_suite }}"
     components: main
     signed_by: "{{ server_percona_key }}"
-  when: server_install_from == 'percona_repository'
+  when: server_install_from == 'percona_repository' and __server_can_add_repository
 
 - name: Install | Look for missing packages
   lossless.mysql_ha.mysql_host_info:

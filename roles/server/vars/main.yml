@@ -30,6 +30,8 @@ __server_status_command: >-
   {{ __server_run_module + [__server_package ~ '.server.local', 'status', '--socket', server_socket] + __server_status_options }}
 # Errors in check mode on a new host: it neither updates the package index nor installs python3-apt.
 __server_apt_unprepared: No package matching|python3-apt must be installed
+# Nor does it install python3-debian, which deb822_repository needs.
+__server_can_add_repository: "{{ not (ansible_check_mode and __server_packages_found.missing_packages) }}"
 __server_has_keyring: "{{ lookup('lossless.mysql_ha.value', 'server_keyring') == 'file' }}"
 __server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
 __server_keyring: "{{ __server_keyring_found.stdout | from_json }}"

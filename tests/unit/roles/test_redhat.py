@@ -77,11 +77,21 @@ def test_the_package_index_is_updated_only_for_a_missing_package(missing: list[s
     assert not applies(update, ansible_check_mode=True)
 
 
+@pytest.mark.parametrize("source", ["mysql_repository", "percona_repository"])
+@pytest.mark.parametrize(("check", "missing", "added"), [(False, 1, True), (True, 0, True), (True, 1, False)])
+def test_check_mode_skips_repositories_without_python3_debian(source, check, missing, added) -> None:
+    found = {"missing_packages": ["python3-debian"] * missing}
+    given = {"server_install_from": source, "ansible_check_mode": check, "__server_packages_found": found}
+    adding = [task for task in tasks("server", "install_debian").values() if "ansible.builtin.deb822_repository" in task]
+    assert any(applies(task, **given) for task in adding) is added
+
+
 def test_percona_repositories_cover_its_dependencies() -> None:
     """Percona's packages need percona-telemetry-agent, which has its own repository and is masked."""
     for family in ("redhat", "debian"):
         added = [task for task in tasks("server", f"install_{family}").values() if "percona_telemetry" in str(task)]
-        assert len(added) == 1 and added[0]["when"] == "server_install_from == 'percona_repository'"
+        assert len(added) == 1 and not applies(added[0], server_install_from="mysql_repository")
+        assert applies(added[0], server_install_from="percona_repository")
     url = variable("server", "server_percona_telemetry_yum_baseurl", **given("9"))
     assert url == "https://repo.percona.com/telemetry/yum/release/9/RPMS/$basearch"
     names = list(tasks("server", "install_packages"))
