@@ -71,6 +71,15 @@ class Hosts:
             tar.addfile(entry, io.BytesIO(content))
         self.container(name).put_archive(directory, archive.getvalue())
 
+    def change_address(self, name: str, old: str, new: str) -> None:
+        """Stop mysqld, and replace the host's IPv4 address by another in the same subnet."""
+        length = self.lab.where.v4.prefixlen
+        script = (
+            "systemctl stop mysql; route=$(ip -4 route show default);"
+            f" ip address del {old}/{length} dev eth0; ip address add {new}/{length} dev eth0; ip route replace $route"
+        )
+        self.run(name, "sh", "-ec", script)
+
     def runs(self, name: str) -> bool:
         """Return whether the host is running: neither stopped nor paused."""
         return bool(self.container(name).status == "running")

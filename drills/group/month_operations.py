@@ -16,6 +16,7 @@ from harness.manager import APPLICATION_HOST
 from lab import config
 
 _SWITCHOVER_SECONDS = 30.0
+_UNUSED_ADDRESS = 121
 _STOP = "- {name: Stop the old release, ansible.builtin.systemd_service: {name: mysql, state: stopped}}\n"
 _ROTATED = ("admin", "manager", "group", "router", "replication")
 _TABLE = "lossless_month_shop.orders"
@@ -60,13 +61,46 @@ def upgrade(stage: Stage) -> Sequence[Check]:
     return [equal("recorded", stage.election(old, began)["trigger"], "switchover")]
 
 
-def remove_and_add(stage: Stage) -> Sequence[Check]:
-    name = stage.successors()[0]
-    stage.play("site", mysql_ha_remove=name)
-    members = "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.instances"
-    without = int(stage.sql(stage.primary, members))
-    stage.play("add_replica", mysql_ha_new=name)
-    return [equal("operated", int(stage.sql(stage.primary, members)), without + 1)]
+def failover_drill(stage: Stage) -> Sequence[Check]:
+    old, began = stage.primary, time.time()
+    passed = "primary_crash: pass" in stage.play("failover_drill", drill_scenario="primary_crash")
+    return [equal("operated", passed, True), equal("recorded", stage.election(old, began)["trigger"], "automatic")]
+
+
+def changed_address(stage: Stage) -> Sequence[Check]:
+    """Move a secondary to another address, and back, so that the lab is as before."""
+    name, primary, inventory = stage.successors()[0], stage.primary, config.load().inventory
+    (home,) = (each.host for each in stage.cluster.access.members if each.name == name)
+    away = str(stage.hosts.lab.where.v4[_UNUSED_ADDRESS])
+    found = []
+    for old, new in ((home, away), (away, home)):
+        stage.hosts.change_address(name, old, new)
+        inventory.write_text(inventory.read_text().replace(f"ansible_host: {old}\n", f"ansible_host: {new}\n"))
+        stage.play("site")
+        found.append(new in _online(stage, primary))
+    return [equal("operated", found, [True, True])]
+
+
+def remove_replace_and_add(stage: Stage) -> Sequence[Check]:
+    """The lab has no empty host, so the member that is removed replaces another, which is then added again."""
+    primary, (first, second, *_others) = stage.primary, stage.successors()
+    hosts = {each.name: each.host for each in stage.cluster.access.members}
+    absent = []
+    for playbook, variables in (
+        ("site", {"mysql_ha_remove": first}),
+        ("replace_server", {"mysql_ha_old": second, "mysql_ha_new": first}),
+        ("add_replica", {"mysql_ha_new": second}),
+    ):
+        stage.play(playbook, **variables)
+        online = _online(stage, primary)
+        absent.append([name for name, host in hosts.items() if host not in online])
+    return [equal("operated", absent, [[first], [second], []])]
+
+
+def _online(stage: Stage, primary: str) -> list[str]:
+    """Return the addresses of the members that are online."""
+    members = "SELECT MEMBER_HOST FROM performance_schema.replication_group_members WHERE MEMBER_STATE = 'ONLINE'"
+    return stage.sql(primary, members).split()
 
 
 def recover_table(stage: Stage) -> Sequence[Check]:
@@ -86,4 +120,7 @@ def recover_table(stage: Stage) -> Sequence[Check]:
     return [equal("operated", stage.sql(primary, f"SELECT COUNT(*) FROM {_TABLE}"), "2")]
 
 
-EVENTS = (site_and_status, switchover, change_passwords, upgrade, remove_and_add, recover_table)
+EVENTS = (
+    *(site_and_status, switchover, failover_drill, change_passwords, upgrade),
+    *(changed_address, remove_replace_and_add, recover_table),
+)

@@ -310,10 +310,8 @@ def innodb_cluster(stage):
 
 
 def move(stage, member):
-    where = stage.hosts.lab.where.v4
-    old, new = stage.members[member]["ansible_host"], str(where[120])
-    stage.shell(member, f"systemctl stop mysql; ip address del {old}/{where.prefixlen} dev eth0")
-    stage.shell(member, f"ip address add {new}/{where.prefixlen} dev eth0")
+    new = str(stage.hosts.lab.where.v4[120])
+    stage.hosts.change_address(stage.lab_name[member], stage.members[member]["ansible_host"], new)
     stage.members[member]["ansible_host"] = new
 
 
