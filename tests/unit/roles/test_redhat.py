@@ -82,7 +82,9 @@ def test_the_package_index_is_updated_only_for_a_missing_package(missing: list[s
 def test_check_mode_skips_repositories_without_python3_debian(source, check, missing, added) -> None:
     found = {"missing_packages": ["python3-debian"] * missing}
     given = {"server_install_from": source, "ansible_check_mode": check, "__server_packages_found": found}
-    adding = [task for task in tasks("server", "install_debian").values() if "ansible.builtin.deb822_repository" in task]
+    adding = [
+        task for task in tasks("server", "install_debian").values() if "ansible.builtin.deb822_repository" in task
+    ]
     assert any(applies(task, **given) for task in adding) is added
 
 
