@@ -50,7 +50,7 @@ def change_passwords(stage: Stage) -> Sequence[Check]:
         for login in (old.admin, old.group)
         for member in old.members
     ]
-    return [equal("operated", any(works), False)]
+    return [equal("operated", f"{sum(works)} logins with old passwords", "0 logins with old passwords")]
 
 
 def upgrade(stage: Stage) -> Sequence[Check]:
