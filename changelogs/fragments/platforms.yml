@@ -8,7 +8,7 @@ bugfixes:
   - On the RHEL family, scheduled clone backups and restore verification could not start mysqld, which has a file capability.
   - A backup program that cannot be run is reported with the cause, instead of as ``versions_differ``.
   - On the RHEL family, the roles no longer need ``tar``, and take MySQL Router from Oracle's tools repository.
-  - Check mode failed on a new minimal Debian host, which lacks ``python3-apt``.
+  - Check mode failed on a new minimal Debian host, which lacks ``python3-apt`` and ``python3-debian``.
   - PyMySQL older than 1.0.2 and rclone older than 1.60 are refused by name.
   - With Oracle's and Percona's packages for Debian and Ubuntu, a host without its data disk no longer initializes an empty server.
   - The role ``router`` extends the AppArmor profile of Oracle's package for Ubuntu.
