@@ -238,5 +238,6 @@
       run_once: true
       ansible.builtin.debug:
         msg: >-
-          Remove {{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') }} from the inventory. If it ever starts again, it
+          Remove {{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') }} from the inventory now: until then, site and
+          add_replica treat it as a member, and can bring it back. If it ever starts again by itself, it
           is read-only and {{ 'cannot rejoin the group' if cluster_is_group else 'does not replicate, and its account is locked' }}.
