@@ -14,6 +14,16 @@
           To convert the group to semi-sync, set mysql_ha_innodb_cluster to false first. To keep it, run the playbook
           lossless.mysql_ha.site.
 
+    - name: Require the password of the group account
+      ansible.builtin.assert:
+        that: groups.all | map('extract', hostvars) | select('contains', 'mysql_ha_group_password') | list | length > 0
+        fail_msg: >-
+          This playbook converts an InnoDB Cluster to semi-sync, but the inventory has no mysql_ha_group_password. If there
+          is a group, put its password back into the vault. For a semi-sync cluster, run the playbook lossless.mysql_ha.site.
+          Nothing was changed.
+        quiet: true
+      run_once: true
+
 - name: Dissolve the group
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: true

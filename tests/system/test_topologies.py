@@ -355,12 +355,8 @@ def restore_cluster(stage):
     assert not set(before.values()) & set(stage.servers.uuids().values())
 
 
-@case
-def dissolve_cluster(stage):
-    """A semi-sync cluster stays as it is."""
-    primary = stage.primary
-    stage.run("dissolve_cluster")
-    assert stage.primary == primary
+# Both inventories are refused. The drill migrate_to_cluster dissolves a group.
+CASES["dissolve_cluster"] = None
 
 
 @pytest.fixture(scope="module", params=[GROUP, SEMI_SYNC])

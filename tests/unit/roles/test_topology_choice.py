@@ -59,6 +59,11 @@ def test_recovery_runs_for_a_group_that_was_deployed_with_an_extra_variable(tmp_
     assert "PLAY [Recover the cluster]" in done.stdout
 
 
+def test_group_is_dissolved_if_the_inventory_has_its_password(tmp_path):
+    done = check_run(tmp_path, "dissolve_cluster", f"{INVENTORY.format('no')}mysql_ha_group_password=secret\n")
+    assert "PLAY [Dissolve the group]" in done.stdout
+
+
 def topologies(on_hosts, **given):
     """Return the topologies for which a task on db1 finds hosts, with the flag set on these hosts."""
     hostvars = {host: {FLAG: on_hosts[host]} if host in on_hosts else {} for host in rendering.HOSTS}

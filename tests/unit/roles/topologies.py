@@ -21,6 +21,7 @@ REFUSED = {
         "router": "haproxy",
         "recover_cluster": "failover",
         "cluster_drill": "failover_drill",
+        "dissolve_cluster": "site",
     },
 }
 """By topology: the playbooks that refuse it, each with the playbook that it must name instead."""
