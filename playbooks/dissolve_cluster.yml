@@ -16,7 +16,9 @@
 
     - name: Require the password of the group account
       ansible.builtin.assert:
-        that: groups.all | map('extract', hostvars) | select('contains', 'mysql_ha_group_password') | list | length > 0
+        that: >-
+          mysql_ha_group_password is defined
+          or groups.all | map('extract', hostvars) | select('contains', 'mysql_ha_group_password') | list | length > 0
         fail_msg: >-
           This playbook converts an InnoDB Cluster to semi-sync, but the inventory has no mysql_ha_group_password. If there
           is a group, put its password back into the vault. For a semi-sync cluster, run the playbook lossless.mysql_ha.site.

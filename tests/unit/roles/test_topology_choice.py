@@ -32,8 +32,9 @@ FLAG = "mysql_ha_innodb_cluster"
 
 def check_run(tmp_path, playbook, inventory):
     (tmp_path / "hosts.ini").write_text(inventory)
+    name = playbook if isinstance(playbook, Path) else f"lossless.mysql_ha.{playbook}"
     return subprocess.run(
-        [Path(sys.executable).with_name("ansible-playbook"), "-Ci", "hosts.ini", f"lossless.mysql_ha.{playbook}"],
+        [Path(sys.executable).with_name("ansible-playbook"), "-Ci", "hosts.ini", name],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
@@ -62,6 +63,12 @@ def test_recovery_runs_for_a_group_that_was_deployed_with_an_extra_variable(tmp_
 def test_group_is_dissolved_if_the_inventory_has_its_password(tmp_path):
     done = check_run(tmp_path, "dissolve_cluster", f"{INVENTORY.format('no')}mysql_ha_group_password=secret\n")
     assert "PLAY [Dissolve the group]" in done.stdout
+
+
+def test_group_is_dissolved_if_an_importing_playbook_gives_the_password(tmp_path):
+    own = tmp_path / "own.yml"
+    own.write_text("- {import_playbook: lossless.mysql_ha.dissolve_cluster, vars: {mysql_ha_group_password: secret}}\n")
+    assert "PLAY [Dissolve the group]" in check_run(tmp_path, own, INVENTORY.format("no")).stdout
 
 
 def topologies(on_hosts, **given):
