@@ -85,7 +85,7 @@ def remove_replace_and_add(stage: Stage) -> Sequence[Check]:
     """The lab has no empty host, so the member that is removed replaces another, which is then added again."""
     primary, (first, second, *_others) = stage.primary, stage.successors()
     hosts = {each.name: each.host for each in stage.cluster.access.members}
-    absent = []
+    absent, registered = [], []
     for playbook, variables in (
         ("site", {"mysql_ha_remove": first}),
         ("replace_server", {"mysql_ha_old": second, "mysql_ha_new": first}),
@@ -94,7 +94,9 @@ def remove_replace_and_add(stage: Stage) -> Sequence[Check]:
         stage.play(playbook, **variables)
         online = _online(stage, primary)
         absent.append([name for name, host in hosts.items() if host not in online])
-    return [equal("operated", absent, [[first], [second], []])]
+        registered.append(int(stage.sql(primary, "SELECT COUNT(*) FROM mysql_innodb_cluster_metadata.instances")))
+    size = len(hosts)
+    return [equal("operated", (absent, registered), ([[first], [second], []], [size - 1, size - 1, size]))]
 
 
 def _online(stage: Stage, primary: str) -> list[str]:

@@ -7,7 +7,8 @@
     that: >-
       query('lossless.mysql_ha.hosts', 'control', skippable=true, topology=required_topology) | length > 0
       or (required_unless_set is defined
-          and groups.all | map('extract', hostvars) | select('contains', required_unless_set) | list | length > 0)
+          and (query('ansible.builtin.varnames', '^' ~ required_unless_set ~ '$') | length > 0
+               or groups.all | map('extract', hostvars) | select('contains', required_unless_set) | list | length > 0))
     fail_msg: >-
       {{ 'This playbook is for semi-sync, but the inventory describes an InnoDB Cluster (mysql_ha_innodb_cluster is true).'
          if required_topology == 'semi_sync'

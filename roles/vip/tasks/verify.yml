@@ -22,7 +22,7 @@
     - name: Verify | Report the service that did not start
       ansible.builtin.fail:
         msg: >-
-          {{ __vip_late }} on {{ inventory_hostname }} was not ready within vip_verify_timeout ({{ vip_verify_timeout }} s).
+          {{ __vip_late }} on {{ inventory_hostname }} was not ready within vip_verify_timeout{{ ' and vip_hook_timeout' if __vip_hook else '' }}.
           Fix the error that this shows, and run the playbook again: journalctl -u {{ __vip_late }}
       vars:
         __vip_health_is_down: "{{ __vip_health_port | int > 0 and not __vip_verified.units[__vip_health_unit].active | default(true) }}"

@@ -65,10 +65,14 @@ def test_group_is_dissolved_if_the_inventory_has_its_password(tmp_path):
     assert "PLAY [Dissolve the group]" in done.stdout
 
 
-def test_group_is_dissolved_if_an_importing_playbook_gives_the_password(tmp_path):
+@pytest.mark.parametrize(
+    ("playbook", "play"), [("dissolve_cluster", "Dissolve the group"), ("recover_cluster", "Recover the cluster")]
+)
+def test_importing_playbook_can_give_the_password_of_the_group(tmp_path, playbook, play):
     own = tmp_path / "own.yml"
-    own.write_text("- {import_playbook: lossless.mysql_ha.dissolve_cluster, vars: {mysql_ha_group_password: secret}}\n")
-    assert "PLAY [Dissolve the group]" in check_run(tmp_path, own, INVENTORY.format("no")).stdout
+    own.write_text(f"- import_playbook: lossless.mysql_ha.{playbook}\n  vars: {{mysql_ha_group_password: secret}}\n")
+    inventory = INVENTORY.format("no").replace("db1", "db1 ansible_host=127.0.0.1")
+    assert f"PLAY [{play}]" in check_run(tmp_path, own, inventory).stdout
 
 
 def topologies(on_hosts, **given):
