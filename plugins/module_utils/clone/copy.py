@@ -19,7 +19,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError, defect
 from ..gtid import GtidSet
-from ..server import xa
+from ..server import replica_threads, xa
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import CloneLogin, ConnectFailed, Session, StatementFailed
 from . import progress as clone_progress
@@ -602,4 +602,4 @@ def _roll_back_prepared_xa(recipient: Session, within: float) -> None:
 def _stop_replication(recipient: Session, within: float) -> None:
     """Stop replication, because CLONE refuses to run while a channel is active. The data is about to be replaced."""
     if recipient.query("SHOW REPLICA STATUS", within=within):
-        recipient.execute("STOP REPLICA", within=within)
+        replica_threads.stop(recipient, within=within)

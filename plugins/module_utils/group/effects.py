@@ -11,7 +11,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 
 from ..clone import copy
 from ..errors import HaError
-from ..server import accounts, client_sessions, schema
+from ..server import accounts, client_sessions, replica_threads, schema
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool
@@ -174,7 +174,7 @@ class Effects:
         exists = "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = %s"
         if self._query(name, exists, channel):
             if not channel.startswith(PREFIX):
-                self._query(name, "STOP REPLICA FOR CHANNEL %s", channel)
+                replica_threads.stop(self._pool.session(name), channel, within=_MEMBERSHIP_TIMEOUT)
             self._query(name, "RESET REPLICA ALL FOR CHANNEL %s", channel)
 
     def _prepare(self, step: steps.Prepare) -> None:

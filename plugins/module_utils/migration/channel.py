@@ -11,6 +11,7 @@ import time
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..replication.repoint import receiver_options
+from ..server import replica_threads
 from ..server.executed import executed, wait_executed
 from ..server.session import Login, Session
 from ..server.state import MIGRATION_CHANNEL, Member
@@ -27,7 +28,7 @@ def attach(member: Session, source: Member, login: Login) -> bool:
     if status.get("Replica_IO_Running") == status.get("Replica_SQL_Running") == "Yes":
         return False
     if status:
-        member.execute(f"STOP REPLICA {_FOR_CHANNEL}", within=WITHIN)
+        replica_threads.stop(member, MIGRATION_CHANNEL, within=WITHIN)
     options = receiver_options(
         source,
         login.user,
@@ -68,7 +69,7 @@ def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
 
 def detach(member: Session) -> None:
     if _status(member):
-        member.execute(f"STOP REPLICA {_FOR_CHANNEL}", within=WITHIN)
+        replica_threads.stop(member, MIGRATION_CHANNEL, within=WITHIN)
         member.execute(f"RESET REPLICA ALL {_FOR_CHANNEL}", within=WITHIN)
 
 

@@ -15,6 +15,7 @@ from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..gtid import GtidSet
+from ..server import replica_threads
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, identifier
 from ..server.xa import UNKNOWN_XID
@@ -94,7 +95,7 @@ class Replay:
         )
         session.execute("START REPLICA SQL_THREAD", within=within)
         self._wait(lambda: _raise_errors(session, within))
-        session.execute("STOP REPLICA", within=self._stall_timeout)
+        replica_threads.stop(session, within=self._stall_timeout)
         session.execute("RESET REPLICA ALL", within=within)
         self._check_gtids()
 
