@@ -11,6 +11,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 
 from ..clone import copy
 from ..errors import HaError
+from ..gtid import EMPTY, GtidSet
 from ..server import accounts, client_sessions, replica_threads, schema
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
@@ -31,6 +32,10 @@ _BUSY = frozenset({3663, 3724})
 """Errors of a member that is starting or stopping Group Replication by itself, or has just installed a new view."""
 _CONNECT_ERRORS = frozenset({2003, 2005, 2026})
 """Cannot connect, unknown host, TLS error."""
+_TORN_RELAY_LOG = f"""SELECT 1 FROM performance_schema.replication_connection_status AS receiver
+    LEFT JOIN performance_schema.replication_applier_status_by_coordinator AS applier USING (CHANNEL_NAME)
+    WHERE CHANNEL_NAME = '{read.APPLIER}'
+    AND (receiver.QUEUEING_TRANSACTION <> '' OR applier.LAST_ERROR_NUMBER = 13121)"""
 _LOG = """SELECT DATA AS line FROM performance_schema.error_log WHERE PRIO = 'Error' AND LOGGED >= FROM_UNIXTIME(%s)
     GROUP BY DATA ORDER BY MIN(LOGGED) LIMIT 5"""
 
@@ -316,6 +321,16 @@ class Effects:
                 )
         return seed
 
+    def _discard_torn_relay_log(self, name: str, elsewhere: GtidSet) -> None:
+        """Remove a relay log that a full disk has cut off inside an event, at which the applier would always stop.
+
+        :param elsewhere: what the group has. The relay log stays if it has anything else that is not applied.
+        """
+        if self._query(name, _TORN_RELAY_LOG):
+            node = self._read(name)
+            if node.state == OFFLINE and node.received <= node.server.executed | elsewhere:
+                self._query(name, "RESET REPLICA FOR CHANNEL %s", read.APPLIER)
+
     def _bootstrap(self, step: steps.Bootstrap) -> None:
         seed = self._require_seed_has_everything(step.on, step.others)
         if seed.server.unapplied:
@@ -323,6 +338,7 @@ class Effects:
             self._until(step.on, "its relay log", lambda node: not node.server.unapplied, working=True)
         self._detach(step.on)
         self._ensure_recovery_login(step.on)
+        self._discard_torn_relay_log(step.on, EMPTY)
         self._change(step.on, f"SET GLOBAL {PREFIX}bootstrap_group = ON")
         try:
             self._change(step.on, "START GROUP_REPLICATION")
@@ -372,6 +388,7 @@ class Effects:
         # recovery.departed relies on this: a member serves no client until the others have it in their view.
         member, source = self._seen.nodes[step.on], self._seen.source
         others = [each.name for each in self._seen.nodes.values() if source and each.active and source.peer(each.uuid)]
+        self._discard_torn_relay_log(step.on, source.holds if source else EMPTY)
         was_open = not self._read(step.on).server.offline_mode
         self._query(step.on, "SET GLOBAL offline_mode = ON")
         self._change(step.on, "START GROUP_REPLICATION")

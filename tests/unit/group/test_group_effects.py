@@ -4,12 +4,14 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import effects, steps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 
 from tests.unit.group.group_snapshots import ALL, changed, node, seen
@@ -62,3 +64,21 @@ def test_restart_waits_for_the_new_mysqld_and_checks_its_transactions(monkeypatc
     with pytest.raises(HaError, match=":9 after its restart") if fails else contextlib.nullcontext():
         restart.do(steps.Restart("db1", "mysqld"))
     assert killed == ["mysqld"] and locks.take.called != fails
+
+
+@pytest.mark.parametrize(
+    ("torn", "received", "in_the_group", "discarded"),
+    [(True, 5, 0, True), (True, 9, 9, True), (True, 9, 8, False), (False, 5, 9, False)],
+)
+def test_torn_relay_log_is_discarded_unless_it_alone_has_a_transaction(
+    monkeypatch, torn, received, in_the_group, discarded
+):
+    def gtids(count):
+        return node(1, count).server.executed if count else EMPTY
+
+    member, statements = dataclasses.replace(node(1, 5), received=gtids(received)), []
+    monkeypatch.setattr(effects.Effects, "_read", lambda *_asked: member)
+    monkeypatch.setattr(effects.Effects, "_query", lambda _self, _name, sql, *_values: statements.append(sql) or torn)
+    starting = effects.Effects(None, None, seen(member), effects.ExecutionOptions(""), "", "run")
+    starting._discard_torn_relay_log("db1", gtids(in_the_group))
+    assert ("RESET REPLICA FOR CHANNEL %s" in statements) == discarded

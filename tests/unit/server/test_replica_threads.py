@@ -6,7 +6,6 @@ from __future__ import annotations
 import itertools
 
 import pytest
-
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import replica_threads
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 
