@@ -9,11 +9,11 @@ from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import (
     contents,
-    copier,
     partial_binlog,
     service,
     source,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import stream_copier
 
 
 def _never_cut() -> Any:
@@ -31,7 +31,7 @@ def _never_cut() -> Any:
 
 def _never_synced() -> Any:
     """Report data as durable that was never written."""
-    return mock.patch.object(copier.Copier, "flush", lambda _self: None)
+    return mock.patch.object(stream_copier.Copier, "flush", lambda _self: None)
 
 
 def _never_gives_up() -> Any:

@@ -525,6 +525,20 @@ def decode_gtid_set(data: bytes) -> GtidSet:
     return GtidSet(origins)
 
 
+def encode_gtid_set(gtids: GtidSet) -> bytes:
+    """Encode a GTID set as ``decode_gtid_set`` reads it; in format 0, which every version reads, unless it has tags."""
+    origins: dict[Origin, list[Interval]] = {}
+    for origin, interval in gtids:
+        origins.setdefault(origin, []).append(interval)
+    tagged = any(tag for _server, tag in origins)
+    parts = [struct.pack("<Q", 1 << 56 | len(origins) << 8 | 1 if tagged else len(origins))]
+    for (uuid, tag), intervals in origins.items():
+        parts.append(UUID(uuid).bytes + (bytes([len(tag) << 1]) + tag.encode("ascii") if tagged else b""))
+        parts.append(struct.pack("<Q", len(intervals)))
+        parts += [struct.pack("<qq", first, last + 1) for first, last in intervals]
+    return b"".join(parts)
+
+
 # Events inside a transaction
 
 

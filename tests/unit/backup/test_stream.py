@@ -16,12 +16,12 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec, read_chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import copier as copier_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.contents import read
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.copier import Copier
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import stream_copier as copier_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import format_not_in_use
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.stream_copier import Copier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
 from ansible_collections.lossless.mysql_ha.tests.unit.backup import fake_source

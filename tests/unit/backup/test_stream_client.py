@@ -29,7 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream im
     run,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.copier import Copier
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.stream_copier import Copier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, Login

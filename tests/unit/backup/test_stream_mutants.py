@@ -11,7 +11,8 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import archive, copier, partial_binlog
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import archive, partial_binlog
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import stream_copier as copier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.tests.unit.backup import fake_clients

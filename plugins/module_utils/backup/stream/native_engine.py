@@ -7,11 +7,11 @@ import socket
 import uuid
 from typing import Callable
 
+from ...binlog import stream_protocol as protocol
 from ...errors import HaError
 from ...gtid import GtidSet
 from ...server.session import Login, Session
 from ...server.state import Member
-from . import protocol
 from .source import HEARTBEAT, WITHIN, Connection
 
 NAME = "native"

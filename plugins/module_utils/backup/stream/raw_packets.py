@@ -11,8 +11,8 @@ from __future__ import annotations
 import struct
 
 from ...binlog.events import CHECKSUM_LENGTH, HEADER, HEADER_LENGTH, MAGIC, Kind, append_checksum
+from ...binlog.stream_protocol import LARGEST
 from ...errors import HaError
-from .protocol import LARGEST
 
 _HEAD = struct.Struct("<IB")
 """The header of an event's only packet: its length, sequence number 0, and OK."""

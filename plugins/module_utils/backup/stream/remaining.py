@@ -8,6 +8,7 @@ import dataclasses
 import threading
 from typing import Optional
 
+from ...binlog.stream_copier import Copier
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet, union
 from ...server.state import Member
@@ -19,7 +20,6 @@ from ..lineage import Lineage
 from ..repository import STREAM, Repository
 from . import plan
 from .archive import Archive
-from .copier import Copier
 from .run import BinlogArchiver
 from .source import Connect, Connection, foreign_source
 from .status import STOPPED

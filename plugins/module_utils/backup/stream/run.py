@@ -13,6 +13,7 @@ import threading
 import time
 from typing import Callable, Optional, Sequence, Union
 
+from ...binlog.stream_copier import Copier
 from ...errors import HaError
 from ...refusal import Refusal
 from ...server.session import StatementFailed
@@ -22,7 +23,6 @@ from ..repository import STREAM, Repository
 from . import plan, status
 from .admission import Admission
 from .archive import Archive, unwritable
-from .copier import Copier
 from .source import Connect, Connection, PacketReader, find_primary, foreign_source
 from .status import CONNECTING, STOPPED, STREAMING
 

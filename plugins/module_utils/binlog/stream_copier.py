@@ -13,8 +13,11 @@ import struct
 import zlib
 from typing import Optional, Protocol, Union
 
-from ...binlog import events
-from ...binlog.events import (
+from ..errors import HaError
+from ..gtid import GtidSet
+from . import events
+from . import stream_protocol as protocol
+from .events import (
     CHECKSUM_LENGTH,
     CONTROL_KINDS,
     CRC32_RESIDUE,
@@ -24,14 +27,12 @@ from ...binlog.events import (
     Kind,
     decode_any_gtid,
 )
-from ...errors import HaError
-from ...gtid import GtidSet
-from . import protocol
 
-_HEAD = struct.Struct("<IB" + HEADER.format.lstrip("<"))
-"""A packet's length and sequence number, its status byte, and the header of its event."""
-_BEFORE = 5
-"""Bytes of a packet before the event."""
+_HEADS = {
+    semi_sync: struct.Struct(("<IBxB" if semi_sync else "<IB0s") + HEADER.format.lstrip("<"))
+    for semi_sync in (False, True)
+}
+"""A packet's length and sequence number, its status byte, the semi-sync flag if negotiated, and its event's header."""
 _ARTIFICIAL = int(events.Flag.ARTIFICIAL)
 _LARGE = 1 << 20
 """Events of this size or more are passed on in chunks, because one can be a gigabyte."""
@@ -61,8 +62,13 @@ class Sink(Protocol):
 class Copier:
     """The replication stream of one connection. Call ``feed``; ``flush`` writes the buffered events."""
 
-    def __init__(self, sink: Sink) -> None:
+    def __init__(self, sink: Sink, *, semi_sync: bool = False) -> None:
+        """:param semi_sync: the connection is that of a semi-sync replica, so its packets have two more bytes."""
         self._sink = sink
+        self._head = _HEADS[semi_sync]
+        self.requests: list[tuple[str, int]] = []
+        """The file and end position of each complete event for which the source has requested an acknowledgement."""
+        self._requested = False
         self._checksums = False
         """Whether this file's events have checksums, according to its Format_description event."""
         self._out = bytearray()
@@ -88,7 +94,9 @@ class Copier:
         """
         at = 0
         out, position = self._out, self._position
-        checksums, crc32, unpack = self._checksums, zlib.crc32, _HEAD.unpack_from
+        checksums, crc32, unpack = self._checksums, zlib.crc32, self._head.unpack_from
+        head = self._head.size
+        before = head - HEADER_LENGTH
         with memoryview(buffer) as view:
             while True:
                 if self._event or self._more:
@@ -97,26 +105,27 @@ class Copier:
                     position = self._position
                     if self._event or self._more:
                         break
-                if end - at < _HEAD.size:
+                if end - at < head:
                     if end - at > 4 and view[at + 4] != protocol.OK:
                         at = self._handle_end_packet(view, at, end)
                     break
-                packet, status, _when, kind, _server, length, log_position, flags = unpack(buffer, at)
+                packet, status, requested, _when, kind, _server, length, log_position, flags = unpack(buffer, at)
                 packet &= 0xFFFFFF
                 if status != protocol.OK:
                     at = self._handle_end_packet(view, at, end)
                     break
-                begin = at + _BEFORE
+                begin = at + before
                 stop = begin + length
                 if length >= _LARGE and kind not in _NOTABLE:
-                    self._event, self._packet, self._crc = length, packet - 1, 0
+                    self._event, self._packet, self._crc = length, packet + 4 - before, 0
+                    self._requested = bool(requested)
                     self._more = packet == protocol.LARGEST
                     self._expect(position, length, log_position, kind)
                     at = begin
                     continue
                 if stop > end:
                     break
-                if packet != length + 1 or length < HEADER_LENGTH:
+                if packet + 4 != length + before or length < HEADER_LENGTH:
                     raise self._damaged(f"a packet of {packet} bytes with an event of {length}")
                 if checksums and crc32(view[begin:stop]) != CRC32_RESIDUE and log_position:
                     raise self._damaged(f"the checksum of a {events.kind_name(kind)} event is wrong")
@@ -139,6 +148,8 @@ class Copier:
                 if position == self._ends:
                     self._position = position
                     self._complete_transaction()
+                if requested:
+                    self.requests.append((self.file, position))
         self._position = position
         return at
 
@@ -187,6 +198,8 @@ class Copier:
                 raise self._damaged("the checksum of a large event is wrong")
             if self._position == self._ends:
                 self._complete_transaction()
+            if self._requested:
+                self.requests.append((self.file, self._position))
         return at
 
     # --- control events ----------------------------------------------------------------------------------------------
