@@ -19,11 +19,14 @@ _POLL = 0.1
 class Connection:
     """``expired``: the server has closed it. ``heard_at``: its last keep-alive. ``transaction``: the open one."""
 
-    def __init__(self, world: World, name: str, host: str, within: float, *, batches: bool = False) -> None:
+    def __init__(
+        self, world: World, name: str, host: str, within: float, *, port: int = 0, batches: bool = False
+    ) -> None:
         self.world = world
         self.name = name
         self.process = world.scheduler.process
-        self.server = world.servers[self.process.host if host == "localhost" else host]
+        self.server = world.at(self.process.host if host == "localhost" else host, port)
+        self.version = "9.7.4-witness" if self.server.is_witness else "9.7.4"
         self.boots = self.server.boots
         self.heard_at = world.scheduler.now
         self.expired = False

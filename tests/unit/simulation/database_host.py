@@ -65,10 +65,18 @@ class DatabaseHost:
             self.server.stop(cleanly=cleanly)
 
     def power_off(self) -> None:
+        server = self.server
+        if server.channel and server.sync_relay_log != 1:
+            server.channel.relay.clear()
+            server.channel.retrieved.clear()
+        if server.sidecar:
+            server.sidecar.stop(cleanly=False)
         self.stop()
         self.keeper = Keeper(self._world, self.server, self._systemctl)
 
     def start(self) -> None:
+        if self.server.sidecar and self.server.name not in self._world.network.off:
+            self.server.sidecar.start()
         if self._unit is None and self.server.status == DOWN and self.server.name not in self._world.network.off:
             self._spawn(self._run_units)
 

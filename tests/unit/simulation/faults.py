@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Callable
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DISK, WITNESS, Member
 
 from .deployment import Deployment
 from .mysqld import HUNG, RUNNING
@@ -79,6 +79,13 @@ class Faults:
         host.stop()
         self._reset_connections(fault.target)
         return host.start
+
+    def crash_sidecar(self, fault: Fault) -> End | None:
+        sidecar = self._world.servers[fault.target].sidecar
+        if sidecar is None:
+            return None
+        sidecar.stop(cleanly=False)
+        return lambda: None if fault.target in self._world.network.off else sidecar.start()
 
     def restart(self, fault: Fault) -> None:
         self._deployment.databases[fault.target].restart()
@@ -180,7 +187,17 @@ class Faults:
     # --- the inventory ------------------------------------------------------------------------------------------------
     def change_role(self, fault: Fault) -> None:
         members = self._operator.members
-        self._deploy([dataclasses.replace(m, **ROLES[fault.value]) if m.name == fault.target else m for m in members])
+        self._deploy(
+            [
+                dataclasses.replace(m, **ROLES[fault.value]) if m.name == fault.target and not m.witness else m
+                for m in members
+            ]
+        )
+
+    def change_acknowledgement(self, fault: Fault) -> None:
+        operator = self._operator
+        operator.acknowledgement = DISK if operator.acknowledgement == WITNESS else WITNESS
+        operator.change_inventory(operator.members, operator.k)
 
     def change_k(self, fault: Fault) -> None:
         self._deploy(list(self._operator.members), int(fault.value))

@@ -128,7 +128,7 @@ class Keeper:
                     clock.now,
                     channel.receiver if channel else OFF,
                     channel.source_uuid if channel else "",
-                    peer.replica_active,
+                    peer.acknowledges,
                     clock.wall(),
                     max(channel.last_heartbeat_at, channel.last_queued_at) if channel else 0.0,
                     term=theirs.term,
@@ -178,7 +178,9 @@ class Keeper:
         local = replica.Sample(server.uuid, own.primary_uuid, server.read_only, server.offline)
         if channel is not None:
             local = dataclasses.replace(local, source_uuid=channel.source_uuid, applier=channel.applier)
-        missed = missed_failover.missed_term(local, own, [p.data.term for p in self._peers(own) if p.data.term])
+        missed = missed_failover.missed_term(
+            local, own, [p.data.term for p in self._peers(own) if p.data.term and not p.is_witness]
+        )
         if missed is not None and missed.term != self._missed_term:
             self._missed_term = missed.term
             self._note(f"missed the failover to term {missed.term}")

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, WITNESS, Member
 
 from .deployment import Deployment
 from .mysqld import RUNNING, Server
@@ -107,8 +107,14 @@ class Liveness:
                 yield f"{server.name} waits for acknowledgements"
             elif member.acknowledges != (server.name in registered):
                 yield f"{server.name} is {'not' if member.acknowledges else 'still'} registered"
-            elif member.acknowledges != server.replica_active:
+            elif member.acknowledges != server.acknowledges:
                 yield f"{server.name} {'does not acknowledge' if member.acknowledges else 'acknowledges unregistered'}"
+            elif (
+                server.sidecar
+                and member.acknowledges
+                and server.replica_active == (self._operator.acknowledgement == WITNESS)
+            ):
+                yield f"{server.name} does not acknowledge on {self._operator.acknowledgement}"
             elif channel.delay != member.replication_delay:
                 yield f"{server.name} has a delay of {channel.delay} s"
 

@@ -11,8 +11,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fe
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import auto_repair
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import errant
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Planner
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import durability
 
+from .scenario import WITH_WITNESSES
 from .seams import Change, everywhere
 
 
@@ -63,6 +65,11 @@ def _does_not_archive() -> list[Change]:
     return everywhere(errant.archive, lambda *arguments, **options: "nowhere")
 
 
+def _overlooks_sidecars() -> list[Change]:
+    """What only a sidecar witness has received does not count as received."""
+    return [(ServerState, "received", ServerState.stored)]
+
+
 MUTANTS = {
     "readmits_a_leaving_replica": Mutant(_readmits_a_leaving_replica, r"endless: no end after .*LockOut", 73),
     "repoints_only_read_replicas": Mutant(_repoints_only_read_replicas, r"not_whole: db\d does not replicate", 110),
@@ -70,4 +77,5 @@ MUTANTS = {
     "lease_outlives_its_evidence": Mutant(_lease_outlives_its_evidence, r"lease: ", 6),
     "never_fences": Mutant(_never_fences, r"not_fenced: ", 6),
     "does_not_archive": Mutant(_does_not_archive, r"discarded: .* unarchived", 93),
+    "overlooks_sidecars": Mutant(_overlooks_sidecars, r"lost: ", WITH_WITNESSES),
 }

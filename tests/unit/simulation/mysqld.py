@@ -147,8 +147,12 @@ class Server:
     last connected to it; the lease is checked against this.
     """
 
+    is_witness = False
+
     def __init__(self, name: str) -> None:
-        self.name = name
+        self.name = self.key = name
+        self.sidecar: Server | None = None
+        self.sync_relay_log = 1
         self.server_id = int(name[2:])
         self.uuid = uuid_of(self.server_id)
         self.account = f"{ACCOUNT_PREFIX}{self.server_id}"
@@ -183,6 +187,13 @@ class Server:
     def transactions(self) -> list[Transaction]:
         return [*self.data.log, *(self.channel.relay if self.channel else ())]
 
+    @property
+    def acknowledges(self) -> bool:
+        """Return whether it, or its sidecar witness, is running as a semi-sync replica."""
+        return self.replica_active or (
+            self.sidecar is not None and self.sidecar.status == RUNNING and self.sidecar.replica_active
+        )
+
     def has_gtid(self, transaction: Transaction) -> bool:
         retrieved = self.channel.retrieved.get(transaction.origin, 0) if self.channel else 0
         return transaction.number <= max(retrieved, self.data.executed.get(transaction.origin, 0))
@@ -199,7 +210,7 @@ class Server:
         self.boots += 1
         self.read_only = self.super_read_only = True
         self.offline = self.source_enabled = self.replica_enabled = False
-        self.wait_count, self.no_tx = 1, 0
+        self.wait_count, self.no_tx, self.sync_relay_log = 1, 0, 1
         self.dumps, self.out_of_band = {}, {}
         if self.channel:
             self.channel.receiver = self.channel.applier = OFF

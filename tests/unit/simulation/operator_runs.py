@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.repoint import DEFAULT_CA, set_delay
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DISK, Member
 
 from .connection import Connection
 from .control_host import REPLICATION
@@ -25,6 +25,7 @@ from .database_host import LOGIN
 from .deployment import Deployment
 from .mysqld import ACCOUNT_PREFIX
 from .scheduler import Process
+from .witness import PORT
 from .world import CLUSTER
 
 
@@ -42,6 +43,7 @@ class Operator:
         self._control = next(iter(deployment.controls.values()))
         self.members = deployment.scenario.members
         self.k = deployment.scenario.k
+        self.acknowledgement = deployment.scenario.acknowledgement or DISK
         self.deployed = True
         self.warned = False
         self.unknown_delays: list[str] = []
@@ -52,6 +54,11 @@ class Operator:
     @property
     def busy(self) -> bool:
         return self.process is not None and self.process.alive
+
+    @property
+    def _servers(self) -> tuple[Member, ...]:
+        """Return the members that modules are given. They find the witnesses in the membership record."""
+        return tuple(m for m in self.members if not m.witness)
 
     def kill(self) -> None:
         if self.busy:
@@ -93,7 +100,16 @@ class Operator:
         self._start(what, run)
 
     def _desired(self, expendable: frozenset[str] = frozenset()) -> DesiredState:
-        return DesiredState(self.members, self.k, expendable=expendable, user_prefix=ACCOUNT_PREFIX, ca=DEFAULT_CA)
+        return DesiredState(
+            self.members,
+            self.k,
+            self.acknowledgement,
+            expendable=expendable,
+            user_prefix=ACCOUNT_PREFIX,
+            ca=DEFAULT_CA,
+            lists_witnesses=True,
+            sidecar_port=PORT,
+        )
 
     def change_inventory(self, members: tuple[Member, ...], k: int) -> None:
         self.members, self.k, self.deployed = members, k, False
@@ -105,21 +121,21 @@ class Operator:
         def run() -> None:
             desired, hosts = self._desired(expendable), self._deployment.databases
             for member in desired.members:
-                hosts[member.name].members = desired.members
+                hosts[member.name].members = self._servers
                 self._world.accounts.add(hosts[member.name].server.account)
             report = converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER)
             self.warned = any("then run again" in line or "is unreachable" in line for line in report.warnings)
             self.unknown_delays = [line.split()[0] for line in report.warnings if "remove the delay on the" in line]
             for control in self._deployment.controls.values():
                 control.configure(dataclasses.replace(control.cluster, members=desired.members))
-            self.deployed = (desired.members, desired.k) == (self.members, self.k)
+            self.deployed = desired == self._desired(expendable)
 
         self._start(f"site{''.join(f' with {name} expendable' for name in sorted(expendable))}", run)
 
     def switch_over(self, to: str) -> None:
         def run() -> None:
             request, journals = Request(PLANNED, primary=to), self._control.journals
-            fail_over(self.members, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
+            fail_over(self._servers, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
 
         self._start_repeatable(f"switchover to {to}", run)
 
@@ -146,8 +162,7 @@ class Operator:
             request = rejoin.Request(
                 name, config.paths, config.archive_settings(name), given_up=GtidSet.parse(given_up)
             )
-            rejoin.Rejoin(
-                self.members, LOGIN, request, self._desired(), ExecutionOptions(), check_only=False, now=now
-            ).run()
+            desired = dataclasses.replace(self._desired(), members=self._servers, lists_witnesses=False, sidecar_port=0)
+            rejoin.Rejoin(self._servers, LOGIN, request, desired, ExecutionOptions(), check_only=False, now=now).run()
 
         self._start(f"rejoin {name}", run, name)

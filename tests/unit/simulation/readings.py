@@ -6,8 +6,10 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, Progress
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.probe import witness_sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import ServerFacts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     Applier,
@@ -23,6 +25,8 @@ from .world import World
 
 def state(world: World, server: Server, name: str) -> ServerState:
     """Return the result of ``server.read.read_state``."""
+    if server.is_witness:
+        return witness.as_state(name, server.report(world))
     channel, data, clock = server.channel, server.data, world.scheduler
     return ServerState(
         name=name,
@@ -108,6 +112,8 @@ def clone_progress(server: Server) -> Progress:
 def sample(world: World, server: Server) -> Sample:
     """Return the result of the manager's poll, ``manager.probe``."""
     channel, term, clock = server.channel, server.data.term, world.scheduler
+    if server.is_witness:
+        return witness_sample(server.name, server.report(world), clock.now, clock.now)
     beat = server.data.heartbeats.get(term.primary_uuid) if term else None
     more: dict[str, Any] = {}
     if beat:
@@ -141,7 +147,7 @@ def sample(world: World, server: Server) -> Sample:
         term,
         source_enabled=server.source_enabled,
         wait_count=server.wait_count,
-        replica_enabled=server.replica_enabled,
+        replica_enabled=server.replica_enabled or server.acknowledges,
         keeper_ok=True,
         **more,
     )

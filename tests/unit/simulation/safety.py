@@ -40,7 +40,7 @@ class Safety:
     @property
     def primary(self) -> Server:
         """Return the server that the newest committed membership record names."""
-        rows = [server.data.term for server in self._servers.values() if server.data.term]
+        rows = [server.data.term for server in self._servers.values() if server.data.term and not server.is_witness]
         rows.sort(key=lambda row: (row.term, row.revision), reverse=True)
         newest = next(row for row in rows if not self._is_void(row))
         return next(server for server in self._servers.values() if server.uuid == newest.primary_uuid)
@@ -51,7 +51,13 @@ class Safety:
         if owner.serves or not self.ledger or self.ledger[-1].origin == owner.uuid:
             return False
         others = (server for server in self._servers.values() if server is not owner)
-        received = any(each.term is row for server in others for each in reversed(server.transactions))
+        received = any(
+            each.term is row
+            for server in others
+            for p in (server, server.sidecar)
+            if p
+            for each in reversed(p.transactions)
+        )
         return not received and self.ledger[-1] not in owner.data.log
 
     def acknowledge(self, server: Server, transaction: Transaction) -> None:
@@ -61,7 +67,8 @@ class Safety:
             self._acknowledging = (server.name, server.boots)
         term = server.data.term
         if term and term.primary_uuid == server.uuid:
-            copies = [m.name for m in term.acknowledgers if self._servers[m.name].has_gtid(transaction)]
+            replicas = [self._servers[m.name] for m in term.acknowledgers]
+            copies = [s.name for s in replicas if any(p and p.has_gtid(transaction) for p in (s, s.sidecar))]
             if len(copies) < min(term.k, 2):
                 raise Violation(
                     "too_few_copies",
@@ -111,7 +118,12 @@ class Safety:
         for member in own.members if own else ():
             peer = self._servers[member.name]
             newer = peer.data.term and peer.data.term.term > own.term and peer.data.term.primary_uuid != server.uuid
-            visible = newer and peer.status == RUNNING and self._network.reaches(server.name, peer.name)
+            visible = (
+                newer
+                and not peer.is_witness
+                and peer.status == RUNNING
+                and self._network.reaches(server.name, peer.name)
+            )
             if visible and not self._is_void(peer.data.term):
                 return True
         return False

@@ -7,7 +7,8 @@ import dataclasses
 import random
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import NEVER, TO_REMAINING
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DISK, WITNESS, Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.witness import DEFAULT_PORT as PORT
 
 PRIMARY = "the primary"
 """A target that is resolved when the fault strikes."""
@@ -67,7 +68,10 @@ class Fault:
 
 @dataclasses.dataclass(frozen=True)
 class Scenario:
-    """``members``: the first is the primary. ``spares``: empty servers that are not in the inventory yet."""
+    """``members``: the first is the primary. ``spares``: empty servers that are not in the inventory yet.
+
+    ``acknowledgement``: if it is set, each database host has a sidecar witness, whether or not that is in use.
+    """
 
     members: tuple[Member, ...]
     k: int
@@ -75,6 +79,11 @@ class Scenario:
     spares: tuple[Member, ...] = ()
     lower_k: str = NEVER
     seed: int | None = None
+    acknowledgement: str = ""
+
+    @property
+    def witnesses(self) -> list[str]:
+        return [m.name for m in (*self.members, *self.spares) if m.witness]
 
     @property
     def control_hosts(self) -> dict[str, tuple[str, str]]:
@@ -87,11 +96,16 @@ class Scenario:
 
     def __str__(self) -> str:
         members = ", ".join(f"{m.name} {m.city}/{m.zone}{_role(m)}" for m in self.members)
-        lines = [f"k={self.k}, lower_k={self.lower_k}: {members}", *(f"  {fault}" for fault in self.faults)]
+        lines = [
+            f"k={self.k}, lower_k={self.lower_k} {self.acknowledgement}: {members}",
+            *(f"  {fault}" for fault in self.faults),
+        ]
         return "\n".join(lines)
 
 
 def _role(member: Member) -> str:
+    if member.witness:
+        return " (witness)"
     name = next(name for name, role in ROLES.items() if dataclasses.replace(member, **role) == member)
     return "" if name == "semi-sync" else f" ({name})"
 
@@ -108,7 +122,41 @@ def written(places: str, k: int, *faults: Fault) -> Scenario:
     return Scenario(tuple(Member(name, name, city=city, zone=zone) for name, (city, zone) in named.items()), k, faults)
 
 
+WITH_WITNESSES = 1_000_000
+"""The first seed of the scenarios with witnesses."""
+
+
+def as_witness(member: Member) -> Member:
+    return Member(member.name, member.host, PORT, PORT, member.zone, member.city, witness=True)
+
+
 def generate(seed: int) -> Scenario:
+    scenario = _generate(seed)
+    return scenario if seed < WITH_WITNESSES else _with_witnesses(scenario, random.Random(-seed))
+
+
+def _with_witnesses(scenario: Scenario, chance: random.Random) -> Scenario:
+    """Turn some servers into witnesses, or give all a sidecar, or both, and add their faults."""
+    acknowledgement = chance.choice(("", "", WITNESS, WITNESS, DISK))
+    members, spares = scenario.members, scenario.spares
+    for member in members[1:] if not acknowledgement or chance.random() < 0.3 else ():
+        changed = tuple(as_witness(m) if m is member else m for m in members)
+        if chance.random() < 0.6 and is_valid(changed, scenario.k):
+            members = changed
+    spares = tuple(as_witness(m) if chance.random() < 0.5 else m for m in spares)
+    faults = list(scenario.faults)
+    for _each in range(chance.randint(0, 2) + (acknowledgement == DISK) if acknowledgement else 0):
+        kind = chance.choice(("crash_sidecar", "change_acknowledgement"))
+        like = chance.choice(scenario.faults)
+        lasts = chance.choice((0.5, 3, 12)) if kind == "crash_sidecar" else 0.0
+        fault = Fault(kind, chance.choice(members).name, "", lasts, like.after, like.at_change)
+        faults.insert(chance.randint(0, len(faults)), fault)
+    return dataclasses.replace(
+        scenario, members=members, spares=spares, faults=tuple(faults), acknowledgement=acknowledgement
+    )
+
+
+def _generate(seed: int) -> Scenario:
     chance = random.Random(seed)
     size, cities = chance.choice((3, 3, 4, 4, 5, 5, 5, 6, 7)), "ABC"[: chance.choice((1, 1, 2, 3, 3))]
     while True:

@@ -126,8 +126,8 @@ def _time_and_chance(world: World) -> Iterator[Change]:
 
 
 def _network(world: World) -> Iterator[Change]:
-    def connect(name: str, host: str, *_port_and_login: Any, within: float, **options: Any) -> Connection:
-        return Connection(world, name, host, within, batches=options.get("batches", False))
+    def connect(name: str, host: str, port: int, _login: Any, within: float, **options: Any) -> Connection:
+        return Connection(world, name, host, within, port=port, batches=options.get("batches", False))
 
     def no_thread(*_arguments: Any, **options: Any) -> None:
         raise NotImplementedError(f"a real thread would run outside virtual time: {options}")
@@ -156,6 +156,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(clone_facts.read_progress, lambda c: readings.clone_progress(c.server))
     # Not simulated: filters, XA, events, long transactions, full disks, routing, and a clone in progress.
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
+    yield from query(facts.read_outdated_services, lambda c: ())
     yield from query(xa.in_use, lambda c: False)
     yield from query(scheduled_events.enable, lambda c: ([], []))
     yield from query(client_sessions.long_transactions, lambda c: [])

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import json
 import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
@@ -49,16 +50,18 @@ def _find(sql: str) -> tuple[Handler, bool]:
 def run(session: Connection, sql: str, values: Values) -> Rows:
     """Execute a statement. After a change, applications commit, and a fault may strike."""
     handler, changes = _find(sql)
+    if session.server.is_witness and handler not in _OF_A_WITNESS:
+        raise _error(session, 1235, "this is a witness, not a database server")
     if not changes:
         return handler(session, sql, values) or []
     world = session.world
     text = f"{' '.join(sql.split()[:5])} {values[0] if values else ''}"
     world.note(session.process.name, f"{session.server.name}: {text}", detail=True)
-    handler(session, sql, values)
+    rows = handler(session, sql, values)
     world.write()
     world.replicate()
     world.after_change()
-    return []
+    return rows or []
 
 
 def _error(session: Connection, errno: int, message: str) -> StatementFailed:
@@ -131,7 +134,7 @@ def _change_source(session: Connection, sql: str, values: Values) -> None:
     if channel.receiver == channel.applier == OFF:
         _delete_relay_logs(session, channel)
     if "SOURCE_HOST" in options:
-        if options["SOURCE_HOST"] != channel.options.get("SOURCE_HOST"):
+        if any(options[key] != channel.options.get(key) for key in ("SOURCE_HOST", "SOURCE_PORT")):
             channel.source_uuid = ""
         channel.forget_progress()
     channel.options.update(options)
@@ -192,6 +195,20 @@ def _kill(session: Connection, sql: str, values: Values) -> None:
     server.dumps = {name: dump for name, dump in server.dumps.items() if dump.number != int(sql.split()[1])}
 
 
+@_statement(r"^WITNESS STATUS")
+def _witness_status(session: Connection, sql: str, values: Values) -> Rows:
+    return [{"status": json.dumps(session.server.report(session.world))}]
+
+
+@_statement(r"^WITNESS", changes=True)
+def _witness_command(session: Connection, sql: str, values: Values) -> Rows:
+    session.server.execute(session.world, sql.split()[1], json.loads(values[0]))
+    return _witness_status(session, sql, values)
+
+
+_OF_A_WITNESS = (_get_lock, _owns_lock, _lock_holder, _release_lock, _set_timeout, _witness_status, _witness_command)
+
+
 # --- variables --------------------------------------------------------------------------------------------------------
 @_statement(r"^SET GLOBAL", changes=True)
 def _set_global(session: Connection, sql: str, values: Values) -> None:
@@ -220,6 +237,8 @@ def _assign(session: Connection, name: str, value: Any) -> None:
         server.wait_count = value
     elif name == "rpl_semi_sync_replica_enabled":
         server.replica_enabled = value
+    elif name == "sync_relay_log":
+        server.sync_relay_log = value
     elif not re.fullmatch(r"rpl_semi_sync_source_(timeout|wait_no_replica|wait_point)", name):
         raise NotImplementedError(f"{__file__} does not know the variable {name}")
 

@@ -16,6 +16,7 @@ from .mysqld import DOWN, RUNNING, Channel, Dump, Server, Transaction
 from .network import Network
 from .safety import Safety
 from .scheduler import START, Scheduler
+from .witness import PORT, Witness
 
 CLUSTER = "ledger"
 TICK = 0.25
@@ -47,11 +48,18 @@ class World:
     role ``server`` creates everywhere. ``after_change`` is called after each statement that changes a server.
     """
 
-    def __init__(self, places: Mapping[str, tuple[str, str]], seed: int) -> None:
+    def __init__(
+        self, places: Mapping[str, tuple[str, str]], seed: int, witnesses: Collection[str] = (), sidecars: bool = False
+    ) -> None:
         self.scheduler = Scheduler()
         self.network = Network(places)
         self.chance = random.Random(seed)
-        self.servers = {name: Server(name) for name in places if name.startswith("db")}
+        self.servers = {
+            name: (Witness if name in witnesses else Server)(name) for name in places if name.startswith("db")
+        }
+        for server in self.servers.values():
+            server.sidecar = Witness(server.name, server) if sidecars and not server.is_witness else None
+        self.processes = [*self.servers.values(), *(s.sidecar for s in self.servers.values() if s.sidecar)]
         self.safety = Safety(self.scheduler, self.network, self.servers)
         self.accounts: set[str] = set()
         self.locks: dict[str, Any] = {}
@@ -65,9 +73,19 @@ class World:
     def answers(self, host: str, server: Server) -> bool:
         return server.status == RUNNING and self.network.reaches(host, server.name)
 
+    def at(self, host: str, port: int) -> Server:
+        server = self.servers[host]
+        return server.sidecar if port == PORT and server.sidecar else server
+
+    def source_of(self, channel: Channel) -> Server:
+        return self.at(channel.source, channel.options["SOURCE_PORT"])
+
     def tick(self) -> None:
         self.write()
         self.replicate()
+        for server in self.processes:
+            if server.is_witness and server.status == RUNNING:
+                server.delete_old(self)
         self._expire_locks()
 
     # --- commits ------------------------------------------------------------------------------------------------------
@@ -81,7 +99,7 @@ class World:
         """Start two commits, each of which reaches only some replicas for now."""
         for _commit in range(2):
             self.write()
-            self.replicate([name for name in self.servers if self.chance.random() < 0.5])
+            self.replicate([each.key for each in self.processes if self.chance.random() < 0.5])
 
     def log(self, server: Server, transaction: Transaction) -> Transaction:
         """Give a transaction its GTID and write it to the binlog. ``replicate`` completes the commit."""
@@ -113,7 +131,11 @@ class World:
         """Complete the commits that have enough acknowledgements, or need none."""
         data, end = server.data, len(server.data.log)
         if server.source_enabled:
-            acks = [d.sent for d in server.dumps.values() if d.semi_sync and self._is_connected(d, server)]
+            dumps = sorted(server.dumps.values(), key=lambda dump: dump.sent)
+            # MySQL keeps one acknowledgement for each server_id.
+            acks = {
+                d.replica.server_id: d.sent for d in dumps if d.semi_sync and self._is_connected(d, server)
+            }.values()
             if len(acks) < server.wait_count:
                 return
             end = max(sorted(acks)[-min(server.wait_count, COPIES)], data.committed)
@@ -130,7 +152,7 @@ class World:
     # --- replication --------------------------------------------------------------------------------------------------
     def replicate(self, late: Collection[str] = ()) -> None:
         """Let every receiver and applier do what it can now. The ``late`` replicas receive no transaction."""
-        running = [server for server in self.servers.values() if server.status == RUNNING]
+        running = [server for server in self.processes if server.status == RUNNING]
         for server in running:
             channel = server.channel
             if channel is None:
@@ -138,7 +160,7 @@ class World:
             if channel.receiver == CONNECTING and channel.retry_at <= self.scheduler.now:
                 self._connect(server, channel)
             if channel.receiver == ON:
-                self._receive(server, channel, server.name in late)
+                self._receive(server, channel, server.key in late)
             if channel.relay and channel.applier == ON:
                 self._apply(server, channel)
         for server in running:
@@ -151,17 +173,17 @@ class World:
         """End the dump threads whose replica is gone. Across a partition, the source does not notice that."""
         for name, dump in list(source.dumps.items()):
             channel = dump.replica.channel
-            if (channel is None or channel.dump is not dump) and self.network.reaches(source.name, name):
+            if (channel is None or channel.dump is not dump) and self.network.reaches(source.name, dump.replica.name):
                 del source.dumps[name]
 
     def _connect(self, replica: Server, channel: Channel) -> None:
-        source, user = self.servers[channel.source], channel.options["SOURCE_USER"]
+        source, user = self.source_of(channel), channel.options["SOURCE_USER"]
         channel.retry_at = self.scheduler.now + CONNECT_RETRY
         if not self.answers(replica.name, source):
             channel.receiver_error = (2003, "Can't connect to MySQL server")
         elif source.offline:
             channel.receiver_error = (3032, "The server is currently in offline mode")
-        elif user in source.data.locked:
+        elif user in source.data.locked and not source.is_witness:
             channel.receiver_error = (3118, "Account is locked")
         else:
             channel.source_uuid = source.uuid
@@ -169,17 +191,17 @@ class World:
             if refusal:
                 channel.receiver, channel.receiver_error = OFF, (13114, f"Got fatal error 1236: {refusal}")
                 return
-            channel.dump = source.dumps[replica.name] = Dump(next(self._threads), replica, user, channel.semi_sync)
+            channel.dump = source.dumps[replica.key] = Dump(next(self._threads), replica, user, channel.semi_sync)
             channel.receiver, channel.receiver_error, channel.heard_at = ON, (0, ""), self.scheduler.now
 
     def _receive(self, replica: Server, channel: Channel, late: bool) -> None:
-        source, dump, now = self.servers[channel.source], channel.dump, self.scheduler.now
-        closed = source.status == DOWN or source.dumps.get(replica.name) is not dump
+        source, dump, now = self.source_of(channel), channel.dump, self.scheduler.now
+        closed = source.status == DOWN or source.dumps.get(replica.key) is not dump
         if closed or not self.answers(replica.name, source):
             if (closed and self.network.reaches(replica.name, source.name)) or now - channel.heard_at >= NET_TIMEOUT:
                 channel.receiver, channel.dump, channel.retry_at = CONNECTING, None, now
             return
-        if dump.semi_sync:
+        if dump.semi_sync or replica.acknowledges:
             source.contact[replica.name] = now
         log, wall = source.data.log, self.scheduler.wall()
         while not late and dump.sent < len(log) and log[dump.sent].written_at <= wall - replica.receive_lag:
@@ -197,6 +219,10 @@ class World:
     def _apply(self, server: Server, channel: Channel) -> None:
         """Apply the relay log. With source-side semi-sync enabled, each transaction waits like a client's."""
         data, due = server.data, self.scheduler.wall() - channel.delay - server.apply_lag
+        if server.is_witness:
+            data.log += channel.relay
+            data.commit(len(data.log))
+            channel.relay.clear()
         while channel.relay and channel.relay[0].written_at <= due and data.committed == len(data.log):
             each = channel.relay[0]
             if each.term and data.term and each.term.revision <= data.term.revision:
