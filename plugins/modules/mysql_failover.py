@@ -95,7 +95,7 @@ options:
     description:
       - The durability of an acknowledgement that is assumed while there is no membership record.
     type: str
-    choices: [disk, memory]
+    choices: [disk, memory, witness]
     default: disk
   journal_directory:
     description:
@@ -272,7 +272,7 @@ SPEC = dict(
     stall_timeout={"type": "float", "default": 10.0},
     deadline={"type": "float", "default": 1.5},
     lock_wait={"type": "float", "default": 0.0},
-    acknowledgement={"type": "str", "choices": ["disk", "memory"], "default": "disk"},
+    acknowledgement={"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     journal_directory={"type": "path", "default": "/var/lib/lossless-mysql-ha/journal"},
 )
 

@@ -56,6 +56,10 @@ options:
         description: Whether it is excluded from elections.
         type: bool
         default: false
+      witness:
+        description: Whether it is a witness, which counts in the quorum and has no database.
+        type: bool
+        default: false
       port:
         description: Accepted and ignored.
         type: int
@@ -283,7 +287,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.layout_
 
 SPEC = {
     "cluster": glue.MEMBERS_SPEC["cluster"],
-    "servers": glue.MEMBERS_SPEC["members"],
+    "servers": {
+        **glue.MEMBERS_SPEC["members"],
+        "options": {**glue.MEMBERS_SPEC["members"]["options"], "witness": {"type": "bool", "default": False}},
+    },
     "acknowledgements": {"type": "int", "default": 1},
     "survive": {"type": "list", "elements": "str", "choices": ["host", "zone", "city"], "default": ["host"]},
     "managers": {

@@ -46,9 +46,43 @@ options:
     description:
       - The durability of an acknowledgement. V(disk) also survives a power loss on the replica (C(sync_relay_log=1),
         which the server role sets). V(memory) is faster.
+      - With V(witness), a sidecar witness on each replica's host acknowledges in its place. That is as durable as
+        V(disk), and much faster under concurrent load. The role C(witness) installs it.
     type: str
-    choices: [disk, memory]
+    choices: [disk, memory, witness]
     default: disk
+  witness_port:
+    description:
+      - The port of the sidecar witnesses.
+    type: int
+    default: 3316
+  witnesses:
+    description:
+      - All witnesses on their own hosts. Each counts as a semi-sync replica, and is never promoted.
+      - If the option is omitted, the witnesses of the membership record stay.
+    type: list
+    elements: dict
+    suboptions:
+      name:
+        description: The name of the witness in results and messages.
+        type: str
+        required: true
+      host:
+        description: Its address or host name, which its certificate must contain.
+        type: str
+        required: true
+      port:
+        description: Its port.
+        type: int
+        default: 3316
+      zone:
+        description: Its failure domain within its city.
+        type: str
+        default: ""
+      city:
+        description: Its city (region).
+        type: str
+        default: ""
   survive:
     description:
       - The disaster levels that must be survived without data loss. The loss of the primary's host, zone or city
@@ -201,7 +235,19 @@ SPEC = dict(
     **glue.CLONE_SPEC,
     primary={"type": "str", "default": ""},
     acknowledgements={"type": "int", "default": 1},
-    acknowledgement={"type": "str", "choices": ["disk", "memory"], "default": "disk"},
+    acknowledgement={"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
+    witness_port={"type": "int", "default": 3316},
+    witnesses={
+        "type": "list",
+        "elements": "dict",
+        "options": {
+            "name": {"type": "str", "required": True},
+            "host": {"type": "str", "required": True},
+            "port": {"type": "int", "default": 3316},
+            "zone": {"type": "str", "default": ""},
+            "city": {"type": "str", "default": ""},
+        },
+    },
     survive={"type": "list", "elements": "str", "choices": ["host", "zone", "city"], "default": ["host"]},
     expendable={"type": "list", "elements": "str", "default": []},
     connect_retry={"type": "int", "default": 1},
@@ -211,7 +257,8 @@ SPEC = dict(
 
 def work(params, check_mode, warn):
     """Run one convergence; see ``replication/run.py``."""
-    members = glue.members(params)
+    witnesses = [dict(each, replication_port=each["port"], witness=True) for each in params["witnesses"] or ()]
+    members = glue.members({"members": params["members"] + witnesses})
     desired = DesiredState(
         members,
         k=params["acknowledgements"],
@@ -223,6 +270,8 @@ def work(params, check_mode, warn):
         ca=params["replication_ca"] or "",
         connect_retry=params["connect_retry"],
         heartbeat_period=params["heartbeat_period"],
+        lists_witnesses=params["witnesses"] is not None,
+        sidecar_port=params["witness_port"],
     )
     options = ExecutionOptions.of(params, glue.clone_login(params))
     report = converge(

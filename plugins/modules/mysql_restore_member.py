@@ -92,7 +92,7 @@ options:
   acknowledgement:
     description: For V(registered), where they hold a transaction when they acknowledge it.
     type: str
-    choices: [disk, memory]
+    choices: [disk, memory, witness]
     default: disk
   innodb_cluster:
     description: For V(registered), whether the members will form an InnoDB Cluster.
@@ -197,7 +197,7 @@ SPEC = {
     "data_bandwidth": {"type": "int"},
     "new_members": {"type": "list", "elements": "dict", "default": []},
     "acknowledgements": {"type": "int", "default": 1},
-    "acknowledgement": {"type": "str", "choices": ["disk", "memory"], "default": "disk"},
+    "acknowledgement": {"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     "innodb_cluster": {"type": "bool", "default": False},
     "progress_every": {"type": "float", "default": 5.0},
     "pause_after": {"type": "float", "default": 0.0},

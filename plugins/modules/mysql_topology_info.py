@@ -24,7 +24,7 @@ options:
       - The intended acknowledgement mode, used while there is no membership record. V(disk) expects
         C(sync_relay_log=1).
     type: str
-    choices: [disk, memory]
+    choices: [disk, memory, witness]
     default: disk
   deadline:
     description:
@@ -170,14 +170,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render 
 SPEC = dict(
     glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
-    acknowledgement={"type": "str", "choices": ["disk", "memory"], "default": "disk"},
+    acknowledgement={"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     deadline={"type": "float", "default": 2.0},
 )
 
 
 def read_topology(params, check_mode, warn):
     """Observe and diagnose the cluster. Check mode makes no difference."""
-    pool = Members(glue.members(params), glue.login(params), connect_within=params["connect_timeout"])
+    pool = Members(glue.members(params), glue.login(params), connect_within=params["connect_timeout"], witnesses=True)
     try:
         observation = pool.observe(within=params["deadline"])
         reports = pool.keeper_reports(observation, within=params["deadline"])

@@ -16,7 +16,7 @@ from typing import Any, Callable, Collection, Optional, Sequence
 
 from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
-from ..replication import repoint, semi_sync
+from ..replication import receivers, repoint, semi_sync
 from ..server import applier, client_sessions, scheduled_events, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
@@ -73,6 +73,15 @@ class ReplicationLogin:
     heartbeat_period: float = 0.5
 
 
+def _not_applied(name: str, gtids: GtidSet) -> HaError:
+    return HaError(
+        "not_applied",
+        f"cannot promote {name}: it has not applied {gtids} yet",
+        evidence={"member": name, "unapplied": str(gtids)},
+        next_step="Run the same failover or switchover again.",
+    )
+
+
 class LiveEffects:
     """The operations on a real cluster.
 
@@ -112,6 +121,9 @@ class LiveEffects:
             answers[name] = future.result().answers[name] if future.done() else late
         members = tuple(m for m in self._members.members if m.name in answers)
         return dataclasses.replace(seen, members=members, answers=answers)
+
+    def add_members(self, members: Sequence[Member]) -> None:
+        self._members.add(members)
 
     def wait(self, seconds: float) -> None:
         """Sleep while keeping the locks alive, for example to see that the primary sends nothing.
@@ -195,7 +207,7 @@ class LiveEffects:
         """Stop the receivers in parallel, including those that are only connecting. The appliers keep running."""
 
         def stop(session: Session) -> bool:
-            repoint.stop_receiver(session, within=FREEZE_SECONDS)
+            receivers.stop(self._members, session.name, within=FREEZE_SECONDS)
             return True
 
         return self._on_each(names, stop, FREEZE_SECONDS)
@@ -204,7 +216,7 @@ class LiveEffects:
         """Start the receivers again."""
 
         def restart(session: Session) -> bool:
-            repoint.start(session, within=self._deadline)
+            receivers.start(self._members, session.name, within=self._deadline)
             return True
 
         return self._on_each(names, restart)
@@ -280,29 +292,37 @@ class LiveEffects:
         within: float,
         errant: Callable[[GtidSet], GtidSet],
     ) -> dict[str, Optional[HaError]]:
-        def repoint_one(state: ServerState) -> Callable[[Session], bool]:
-            def work(session: Session) -> bool:
-                repoint.repoint(
-                    session,
-                    state,
-                    target,
-                    replication_user(self._login.user_prefix, state.server_id),
-                    self._login.password,
-                    ca=self._login.ca,
-                    connect_retry=self._login.connect_retry,
-                    heartbeat_period=self._login.heartbeat_period,
-                    acknowledge=acknowledge,
-                    errant=errant,
-                    within=within,
-                )
-                return True
+        def repoint_one(state: ServerState) -> bool:
+            link = self._link(state, target)
+            receivers.repoint_member(self._members, state, link, acknowledge=acknowledge, errant=errant, within=within)
+            return True
 
-            return work
-
-        work = {s.name: (lambda s=s: repoint_one(s)(self._session(s.name))) for s in states}
+        work = {s.name: functools.partial(repoint_one, s) for s in states}
         outcome = in_parallel(work, within=within * 1.5)
         timed_out = HaError("deadline_exceeded", "the operation timed out")
         return {n: (v if isinstance(v, HaError) else None if v else timed_out) for n, v in outcome.items()}
+
+    def _link(self, state: ServerState, target: Member) -> receivers.Link:
+        login = self._login
+        user = replication_user(login.user_prefix, state.server_id)
+        return receivers.Link(target, user, login.password, login.ca, login.connect_retry, login.heartbeat_period)
+
+    def fetch_from(self, state: ServerState, source: Member) -> Optional[HaError]:
+        """Let a database server replicate from a witness or a replica. Its own sidecar witness stays frozen.
+
+        :returns: None once its receiver is connected, or the error.
+        """
+        try:
+            link = self._link(state, source)
+            receivers.repoint_server(self._members, state, link, acknowledge=None, within=self._deadline)
+            deadline = Deadline(CONNECT_SECONDS)
+            while not repoint.read_threads(self._session(state.name), within=self._deadline).connected:
+                if deadline.over:
+                    repoint.require_connected(self._session(state.name), within=self._deadline)
+                time.sleep(CONNECT_POLL_EVERY)
+        except HaError as error:
+            return error
+        return None
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Optional[HaError]]:
         """Wait until the receivers of these servers are connected to their source.
@@ -313,7 +333,7 @@ class LiveEffects:
         deadline = Deadline(CONNECT_SECONDS)
 
         def check(session: Session) -> bool:
-            repoint.require_connected(session, within=self._deadline)
+            receivers.require_connected(self._members, session.name, within=self._deadline)
             return True
 
         while True:
@@ -344,12 +364,28 @@ class LiveEffects:
         session = self._session(state.name)
         within = self._deadline
         threads = self._stop_receiver_if_applied(session)
+        self._release_sidecar(state, threads.executed)
         if threads.begun:
             self._roll_back_partial_transaction(state, others)
             threads = self._stop_receiver_if_applied(session)
         remove = [("STOP REPLICA FOR CHANNEL ''", ()), ("RESET REPLICA ALL FOR CHANNEL ''", ())]
         stop_acknowledging = semi_sync.acknowledge_statement(session, False, within=within)
         session.batch([*(remove if threads.configured else ()), stop_acknowledging], within=within)
+
+    def _release_sidecar(self, state: ServerState, executed: GtidSet) -> None:
+        """Empty the sidecar witness of a server that becomes the primary.
+
+        :raises HaError: ``not_applied``, ``sidecar_unreachable``.
+        """
+        if state.silent_sidecar:
+            raise receivers.sidecar_unreachable(state.name, state.silent_sidecar)
+
+        def require_applied(received: GtidSet) -> GtidSet:
+            if received - executed:
+                raise _not_applied(state.name, received - executed)
+            return EMPTY
+
+        receivers.release_sidecar(self._members, state, require_applied, within=self._deadline)
 
     def _stop_receiver_if_applied(self, session: Session) -> repoint.Threads:
         """Stop the receiver, and check that everything received has been executed.
@@ -358,12 +394,7 @@ class LiveEffects:
         """
         threads = repoint.stop_receiver(session, within=self._deadline)
         if threads.unapplied:
-            raise HaError(
-                "not_applied",
-                f"cannot promote {session.name}: it has not applied {threads.unapplied} yet",
-                evidence={"member": session.name, "unapplied": str(threads.unapplied)},
-                next_step="Run the same failover or switchover again.",
-            )
+            raise _not_applied(session.name, threads.unapplied)
         return threads
 
     def _roll_back_partial_transaction(self, state: ServerState, others: Sequence[Member]) -> None:

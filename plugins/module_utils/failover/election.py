@@ -77,7 +77,11 @@ def elect_new_primary(
     able = [s for s in without_errant if s.name not in excluded and not (s.applier and s.applier.delay)]
     # A replica serves its binlog, so a donor must apply and log everything.
     donors = [s for s in able if s in complete and not s.writable and not promotion_blockers(s.settings)]
-    candidates = [s for s in able if (s in complete or (donors and not s.writable)) and _promotable(request, s.name)]
+    candidates = [
+        s
+        for s in able
+        if not s.witness and (s in complete or (donors and not s.writable)) and _promotable(request, s.name)
+    ]
     if not candidates:
         return make_refusal(_no_promotable_candidate(request, complete, excluded))
     if request.stay_in_city:
@@ -112,7 +116,7 @@ def elect_new_primary(
         ),
     )
     if best not in complete:
-        donor = min(donors, key=lambda s: (len(s.unapplied), s.name)).name
+        donor = min(donors, key=lambda s: (bool(s.witness), len(s.unapplied), s.name)).name
         fetches = f"fetches {len(received - best.received)} transactions from {donor}"
         return Elected(best.name, best.server_uuid, received, (fetches,), donor)
     why = [f"received everything that the {len(without_errant)} stopped replicas received"]
@@ -184,10 +188,12 @@ def choose_switchover_target(
 
 def _no_promotable_candidate(request: Request, complete: Sequence[ServerState], excluded: Mapping[str, str]) -> Reason:
     """Explain why none of the servers that received everything can be promoted."""
-    why = {}
+    why = dict(excluded)
     for state in complete:
         if state.name in excluded:
-            why[state.name] = excluded[state.name]
+            continue
+        if state.witness:
+            why[state.name] = "it is a witness"
         elif state.applier and state.applier.delay:
             why[state.name] = f"it is a delayed replica (SOURCE_DELAY is {state.applier.delay} s)"
         else:

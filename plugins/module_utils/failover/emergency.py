@@ -14,7 +14,7 @@ from typing import Sequence
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Refusal
-from ..server.state import OFF, Observation, ServerState
+from ..server.state import OFF, Member, Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
@@ -133,7 +133,7 @@ def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
             elected = election.elect_new_primary(run.request, start, held, run.members, errant, excluded=excluded)
         if isinstance(elected, Refusal):
             run.refuse(elected)
-        if elected.donor:
+        if elected.donor or not elected.received <= frozen.states[elected.name].stored:
             with run.phase("catch_up"):
                 failures = _catch_up(run, start, frozen, elected)
             if failures:
@@ -155,6 +155,13 @@ def _catch_up(run: Run, start: Start, frozen: Observation, elected: Elected) -> 
 
     :returns: the server at fault and why; empty on success.
     """
+    donor = frozen.states[elected.donor or elected.name]
+    if donor.witness:
+        # The proof follows the catch-up: a witness stays frozen, and goes on showing how fresh the last heartbeat was.
+        return _fetch(run, start, frozen.states[elected.name], run.member(donor.name), elected.received)
+    failures = _fetch_from_sidecar(run, start, donor)
+    if failures or not elected.donor:
+        return failures
     failure = run.wait_applied(elected.donor, elected.received)
     if failure:
         return {elected.donor: failure}
@@ -166,18 +173,35 @@ def _catch_up(run: Run, start: Start, frozen: Observation, elected: Elected) -> 
         run.report.record_proof(proof)
         run.refuse(refusal)
     run.carry(CarriedSemiSyncState(proof.testimony, elected.received, start.term.revision, start.old_primary_uuid))
-    state = frozen.states[elected.name]
-    run.record_catch_up(state, elected.donor, plan.source_of(state, start.term))
+    return _fetch(run, start, frozen.states[elected.name], run.member(elected.donor), elected.received)
+
+
+def _fetch_from_sidecar(run: Run, start: Start, state: ServerState) -> dict[str, str]:
+    """Let a database server fetch what only its sidecar witness has received."""
+    if state.received <= state.stored or state.own_entry is None:
+        return {}
+    sidecar = dataclasses.replace(run.member(state.name), replication_port=state.own_entry.sidecar_port, witness=True)
+    return _fetch(run, start, state, sidecar, state.received)
+
+
+def _fetch(run: Run, start: Start, state: ServerState, source: Member, gtids: GtidSet) -> dict[str, str]:
+    """Let a database server replicate until it has applied these transactions. Return why it could not, by its name."""
+    run.record_catch_up(state, source.name, plan.source_of(state, start.term))
     run.effects.keep_locks()
-    error = (
-        run.effects.repoint_replicas([state], run.member(elected.donor), acknowledge=True)[state.name]
-        or run.effects.connected([state.name])[state.name]
-    )
-    failure = error.message if error else run.wait_applied(state.name, elected.received)
+    if source.witness or state.sidecar:
+        error = run.effects.fetch_from(state, source)
+    else:
+        error = (
+            run.effects.repoint_replicas([state], source, acknowledge=True)[state.name]
+            or run.effects.connected([state.name])[state.name]
+        )
+    cause = error.evidence.get("receiver_error") if error else ""
+    failure = error.message + (f" ({cause})" if cause else "") if error else run.wait_applied(state.name, gtids)
     error = run.effects.stop_receivers([state.name])[state.name]
+    name = "its sidecar witness" if source.name == state.name else source.name
     if failure or error:
-        return {state.name: f"it cannot fetch from {elected.donor}: {failure or (error and error.message)}"}
-    run.report.notes.append(f"{state.name} fetched {elected.received - state.received} from {elected.donor}")
+        return {state.name: f"it cannot fetch from {name}: {failure or (error and error.message)}"}
+    run.report.notes.append(f"{state.name} fetched {gtids - state.stored} from {name}")
     return {}
 
 

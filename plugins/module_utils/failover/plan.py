@@ -19,6 +19,7 @@ from ..topology import durability
 from ..topology.diagnose import Diagnosis
 from ..topology.lineage import first_term_of_timeline
 from ..topology.proof import PROVEN, Proof, why_not_stopped
+from ..topology.witnesses import sidecar_problem
 
 PLANNED, EMERGENCY = "planned", "emergency"
 AUTO = "auto"
@@ -137,11 +138,11 @@ def is_read_replica(member: Member, term: TermRow) -> bool:
 
 
 def marked_never_promote(term: TermRow, members: Sequence[Member]) -> frozenset[str]:
-    """Return the members that the caller or the membership record marks ``never_promote``, or that are delayed.
+    """Return the members that the caller or the membership record marks ``never_promote``, delayed or a witness.
 
     Both are consulted because the caller's list may be out of date.
     """
-    return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay)
+    return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay or m.witness)
 
 
 def in_primary_city(term: TermRow, server_uuid: str) -> bool:
@@ -384,6 +385,12 @@ def switchover_target_problems(
             )
         ]
     state = observation.states[name]
+    if state.witness:
+        return [_witness_named(name)]
+    if sidecar_problem(state):
+        return [
+            make_reason("target_not_healthy", f"{name}: {sidecar_problem(state)}", "Fix it, or choose another server.")
+        ]
     if state.applier and state.applier.delay:
         return [
             make_reason(
@@ -403,6 +410,12 @@ def switchover_target_problems(
             )
         ]
     return []
+
+
+def _witness_named(name: str) -> Reason:
+    return make_reason(
+        "never_promoted", f"{name} is a witness, which has no database", "Choose a database server.", member=name
+    )
 
 
 def _emergency_problems(
@@ -452,11 +465,13 @@ def _emergency_problems(
         reasons.append(_too_few_replicas(term, reachable, required))
     if request.stay_in_city and reachable and not any(in_primary_city(term, uuid) for uuid in reachable.values()):
         reasons.append(other_city_needs_approval(term, sorted(reachable)))
-    if not reachable:
+    if request.primary in reachable and observation.states[request.primary].witness:
+        reasons.append(_witness_named(request.primary))
+    if all(observation.states[name].witness for name in reachable):
         reasons.append(
             make_reason(
                 "no_candidate",
-                "no registered semi-sync replica is reachable",
+                "no registered semi-sync replica is reachable" + (", except witnesses" if reachable else ""),
                 "Check the control host's own network, or bring a semi-sync replica back.",
                 registered=[m.name for m in term.acknowledgers],
             )
@@ -568,7 +583,8 @@ def without_waiting_commits(observation: Observation, promoted: Optional[ServerS
     def without(state: ServerState) -> ServerState:
         waiting = state.received.of([promoted.server_uuid]) - promoted.executed
         receiver = state.receiver and dataclasses.replace(state.receiver, retrieved=state.receiver.retrieved - waiting)
-        return dataclasses.replace(state, executed=state.executed - waiting, receiver=receiver)
+        sidecar = without(state.sidecar) if isinstance(state.sidecar, ServerState) else state.sidecar
+        return dataclasses.replace(state, executed=state.executed - waiting, receiver=receiver, sidecar=sidecar)
 
     changed = {name: without(state) for name, state in observation.states.items()}
     return dataclasses.replace(observation, answers={**observation.answers, **changed})
@@ -579,9 +595,11 @@ def source_of(replica: ServerState, term: TermRow) -> Member:
 
     In the second case it must not go back to the primary, because that promotion may yet turn out to be complete.
     """
-    address = (replica.receiver.source_host, replica.receiver.source_port) if replica.receiver else None
+    sidecar = replica.recorded_sidecar
+    receiver = sidecar.receiver if sidecar and sidecar.receiver else replica.receiver
+    address = (receiver.source_host, receiver.source_port) if receiver else None
     primary = next(m for m in term.members if m.server_uuid == term.primary_uuid)
-    return next((m for m in term.members if (m.host, m.replication_port) == address), primary)
+    return next((m for m in term.members if (m.host, m.replication_port) == address and not m.witness), primary)
 
 
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:
@@ -661,6 +679,8 @@ def next_term(
                 out=out,
                 replication_delay=role.replication_delay,
                 never_promote=role.never_promote,
+                sidecar_port=role.sidecar_port,
+                sidecar_uuid=role.sidecar_uuid,
                 read_replica=role.read_replica or is_read_replica(member, start.term),
             )
         )

@@ -128,8 +128,9 @@ def _adopt_catch_ups(run: Run, unfinished: InterruptedRun, observation: Observat
         state, donor = observation.states.get(record["member"]), observation.states.get(record["donor"])
         if state is None or state.receiver is None or donor is None or donor.writable:
             continue
-        address = run.member(donor.name)
-        if (state.receiver.source_host, state.receiver.source_port) == (address.host, address.replication_port):
+        address, own = run.member(donor.name), state.own_entry
+        port = own.sidecar_port if own and donor is state else address.replication_port
+        if (state.receiver.source_host, state.receiver.source_port) == (address.host, port):
             run.record_catch_up(state, donor.name, Member(**record["source"]))
 
 

@@ -79,6 +79,7 @@ def fail_over(
         connect_within=request.deadline,
         batches=True,
         program=_program(run_id),
+        witnesses=True,
     )
     pool.adopt(sessions or {})
     effects = LiveEffects(pool, cluster, replication, deadline=request.deadline, silent={silent, *request.unreachable})

@@ -171,7 +171,14 @@ def check_new_group(snapshot: Snapshot, desired: DesiredState, seed: Node) -> It
             next_step="Set migrate=true (mysql_ha_migrate).",
         )
     registered = seed.server.term.members if seed.server.term else ()
-    missing = [each.name for each in registered if not snapshot.by_uuid(each.server_uuid)]
+    if seed.server.term and seed.server.term.has_witnesses:
+        yield Reason(
+            "witnesses_in_use",
+            "the semi-sync cluster has witnesses, which an InnoDB Cluster cannot use",
+            next_step="First run the playbook lossless.mysql_ha.site for the semi-sync cluster, without witness hosts"
+            " and with mysql_ha_acknowledgement set to disk.",
+        )
+    missing = [each.name for each in registered if not each.witness and not snapshot.by_uuid(each.server_uuid)]
     if missing and not snapshot.silent:
         yield Reason(
             "members_unread",

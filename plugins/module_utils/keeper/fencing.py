@@ -13,7 +13,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
-from ..server import client_sessions, schema
+from ..server import client_sessions, schema, witness
 from ..server.pool import in_parallel
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member
@@ -362,7 +362,10 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
 
     :raises HaError: ``another_server`` if it is not the registered server; see also ``Session.query``.
     """
-    row = session.one(_PEER, within=within)
+    if witness.is_witness(session):
+        row = witness.as_replica_row(witness.execute(session, witness.STATUS, within=within))
+    else:
+        row = session.one(_PEER, within=within)
     if row["server_uuid"] != member.server_uuid:
         raise HaError(
             "another_server",

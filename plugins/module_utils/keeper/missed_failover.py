@@ -95,7 +95,8 @@ class MissedFailover(Worker):
         own = _read_term(self.session())
         if own is None:
             return
-        peers = {m.name: functools.partial(self._ask, m) for m in own.members if m.server_uuid != local.server_uuid}
+        servers = [m for m in own.members if m.server_uuid != local.server_uuid and not m.witness]
+        peers = {m.name: functools.partial(self._ask, m) for m in servers}
         answers = in_parallel(peers, within=2 * QUERY_TIMEOUT).values()
         missed = missed_term(local, own, (each for each in answers if isinstance(each, TermRow)))
         if missed is not None and missed.term != self._handled:

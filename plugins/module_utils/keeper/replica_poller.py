@@ -15,7 +15,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
-from ..server import out_of_band_heartbeat, schema
+from ..server import out_of_band_heartbeat, schema, witness
 from ..server.session import Session, get_dialect
 from ..server.state import OFF, Member, OutOfBandHeartbeat, TermRow
 from .heartbeat import Clock, Open, SharedState, Worker
@@ -32,7 +32,7 @@ SETTINGS: Mapping[str, Any] = {"wait_timeout": 4 * 3600}
 _RELAY_BYTES = """SELECT SUM_NUMBER_OF_BYTES_WRITE FROM performance_schema.file_summary_by_event_name
     WHERE EVENT_NAME = 'wait/io/file/sql/relaylog'"""
 REPLICA_QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, UNIX_TIMESTAMP(NOW(6)) AS clock,
-    @@GLOBAL.rpl_semi_sync_replica_enabled AS acknowledges,
+    (@@GLOBAL.rpl_semi_sync_replica_enabled OR {witness.SIDECAR_ACKNOWLEDGES}) AS acknowledges,
     c.SERVICE_STATE AS receiver, LOWER(c.SOURCE_UUID) AS source_uuid,
     UNIX_TIMESTAMP(GREATEST(c.LAST_HEARTBEAT_TIMESTAMP, c.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP)) AS heard_at,
     IF(c.QUEUEING_TRANSACTION = '', 0, UNIX_TIMESTAMP(c.QUEUEING_TRANSACTION_START_QUEUE_TIMESTAMP)) AS queueing_since,
@@ -155,7 +155,7 @@ class LocalReader(Worker):
         super().__init__("witnesses", open_session, clock)
         self.quorum = quorum
         self._connect = connect
-        self._witnesses: dict[Member, ReplicaPoller] = {}
+        self._pollers: dict[Member, ReplicaPoller] = {}
 
     def run(self) -> None:
         known, started = (False, False), self._clock()
@@ -181,12 +181,12 @@ class LocalReader(Worker):
     def sync_threads(self) -> None:
         """Start a thread for each registered semi-sync replica, and stop all others."""
         members = self.quorum.members()
-        for member in set(self._witnesses) - set(members):
-            self._witnesses.pop(member).leave()
+        for member in set(self._pollers) - set(members):
+            self._pollers.pop(member).leave()
         for member in members:
-            if member not in self._witnesses:
-                self._witnesses[member] = ReplicaPoller(self.quorum, member, self._connect, self._clock)
-                self._witnesses[member].start()
+            if member not in self._pollers:
+                self._pollers[member] = ReplicaPoller(self.quorum, member, self._connect, self._clock)
+                self._pollers[member].start()
 
 
 def read_row(session: Session, quorum: QuorumState, *, within: float = 1.0) -> Optional[TermRow]:
@@ -274,9 +274,13 @@ class ReplicaPoller(threading.Thread):
         if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
             self._last_sent = OutOfBandHeartbeat(own.heartbeat, self._replica_clock[0])
             out_of_band_heartbeat.publish_heartbeat(session, self._last_sent, within=self._within)
-        question = get_dialect(session, within=self._within).semi_sync_variable(REPLICA_QUERY)
-        asked_at = self._clock()
-        row = session.one(question, within=self._within)
+        if witness.is_witness(session):
+            asked_at = self._clock()
+            row = witness.as_replica_row(witness.execute(session, witness.STATUS, within=self._within))
+        else:
+            question = get_dialect(session, within=self._within).semi_sync_variable(REPLICA_QUERY)
+            asked_at = self._clock()
+            row = session.one(question, within=self._within)
         if row["server_uuid"] != self.member.server_uuid:
             self.quorum.put_unreachable(
                 self.member.name, f"a different server responds at its address ({row['server_uuid']})"

@@ -17,7 +17,7 @@ from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Ke
 from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING
 from ..server.session import Login
-from ..server.state import Member
+from ..server.state import ACKNOWLEDGEMENTS, Member
 from . import hook_template, verdict
 from .backup_hosts import BackupHost, registered
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
@@ -167,7 +167,7 @@ _LAYOUT: Mapping[str, tuple[Kind, Any]] = {
     "round_trips": (list, []),
 }
 _LOCATION: Mapping[str, tuple[Kind, Any]] = dict.fromkeys(("host", "zone", "city"), (str, ""))
-_MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {**MEMBER_OPTIONAL, "never": (bool, False)}
+_MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {**MEMBER_OPTIONAL, "never": (bool, False), "witness": (bool, False)}
 _REPLICATION_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "user_prefix": (str, "lossless_repl_"),
     "password": (str, ""),
@@ -256,7 +256,7 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
         )
     _one_of(document, place, values, "lower_k", (NEVER, TO_REMAINING))
     _one_of(document, place, values, "other_city", (AUTOMATIC, APPROVE))
-    _one_of(document, place, values, "acknowledgement", ("disk", "memory"))
+    _one_of(document, place, values, "acknowledgement", ACKNOWLEDGEMENTS)
     for key in ("cooldown", "stall_timeout", "block_budget", "effect_deadline"):
         if values[key] < 0 or (key != "cooldown" and not values[key]):
             raise document.invalid((*place, key), f"{key} must be greater than 0")
@@ -364,8 +364,10 @@ def _members(document: Document, place: KeyPath, entries: list[Any]) -> tuple[tu
             raise document.invalid((*entry_place, "host"), "two members have the same host and port")
         if values.pop("never"):
             never.append(values["name"])
+        if values["witness"]:
+            values["replication_port"] = values["port"]
         members.append(Member(**values))
-    if all(m.name in never or m.never_promote for m in members):
+    if all(m.name in never or m.never_promote or m.witness for m in members):
         raise document.invalid(where, "all members are excluded from promotion: set automatic to false instead")
     return tuple(members), tuple(never)
 

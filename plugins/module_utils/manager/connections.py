@@ -31,7 +31,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError
-from ..server import dialect
+from ..server import dialect, witness
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE, Member
 from . import probe, protocol
@@ -123,8 +123,11 @@ def log_in(target: Target, sock: socket.socket) -> Established:
         context=context,
     )
     try:
-        names = {str(row["name"]): "" for row in session.query(_SEMI_SYNC, within=LOGIN_SECONDS)}
-        asked = protocol.query(probe.statement(dialect.probe(session.version, names), names.keys()))
+        if witness.is_witness(session):
+            asked = protocol.query(probe.WITNESS_STATEMENT)
+        else:
+            names = {str(row["name"]): "" for row in session.query(_SEMI_SYNC, within=LOGIN_SECONDS)}
+            asked = protocol.query(probe.statement(dialect.probe(session.version, names), names.keys()))
         taken = session.take_socket()
     finally:
         session.close()

@@ -81,8 +81,14 @@ def _with_receivers_stopped(then: Observation, term: TermRow, primary: Optional[
         if receiver is not None and not receiver.no_space:  # MySQL cannot stop it while it waits for space
             receiver = dataclasses.replace(receiver, state=OFF)
         beats = primary.heartbeats if primary is not None else state.heartbeats
+        sidecar = stopped(state.sidecar) if isinstance(state.sidecar, ServerState) else state.sidecar
         return dataclasses.replace(
-            state, receiver=receiver, executed=state.received, term=term if state.term else None, heartbeats=beats
+            state,
+            receiver=receiver,
+            executed=state.received,
+            term=term if state.term else None,
+            heartbeats=beats,
+            sidecar=sidecar,
         )
 
     answers = {name: stopped(a) if isinstance(a, ServerState) else a for name, a in then.answers.items()}

@@ -22,7 +22,8 @@ from ..clone.progress import LOCAL
 from ..errors import HaError
 from ..refusal import Reason
 from ..server import keeper_report, schema
-from ..server.state import PENDING, Observation
+from ..server.state import PENDING, Observation, WitnessTail
+from ..topology import witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
 from . import readiness
@@ -51,6 +52,7 @@ class FullCheck:
     * ``doing``: the members with a running clone or consistency check, and its progress.
     * ``errant``: the errant transactions of each member that has any.
     * ``outages``: why clients cannot reach the primary although it commits, from its keeper's report.
+    * ``tails``: what each witness stores, by the name of its member.
     """
 
     at: float
@@ -62,6 +64,7 @@ class FullCheck:
     errant: Mapping[str, str] = dataclasses.field(default_factory=dict)
     outages: tuple[str, ...] = ()
     outage_since: Optional[float] = None
+    tails: Mapping[str, WitnessTail] = dataclasses.field(default_factory=dict)
 
 
 RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
@@ -69,7 +72,7 @@ RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
 
 def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck:
     """Run a full check on all members of a cluster. ``stuck``: see ``simulate_failover``."""
-    pool = Members(config.candidates, config.login, connect_within=TIMEOUT)
+    pool = Members(config.candidates, config.login, connect_within=TIMEOUT, witnesses=True)
     try:
         observation = pool.observe(within=TIMEOUT)
         found = diagnose(observation, acknowledgement=config.acknowledgement)
@@ -80,9 +83,17 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
     rehearsed = simulate_failover(config, observation, stuck)
     revision = observation.term.revision if observation.term else 0
     errant = {name: str(gtids) for name, gtids in found.errant.items()}
-    all_risks = (*risks(found), *routing)
+    all_risks = (*risks(found), *witnesses.risks(observation), *routing)
     return FullCheck(
-        observation.wall, revision, rehearsed.elected, rehearsed.reasons, all_risks, doing, errant, outages
+        observation.wall,
+        revision,
+        rehearsed.elected,
+        rehearsed.reasons,
+        all_risks,
+        doing,
+        errant,
+        outages,
+        tails=witnesses.tails(observation),
     )
 
 
@@ -110,7 +121,7 @@ def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) ->
         return {}
     counted = {m.server_uuid for m in term.acknowledgers} | {term.primary_uuid}
     states = observation.states
-    others = [s for s in states.values() if s.server_uuid not in counted]
+    others = [s for s in states.values() if s.server_uuid not in counted and not s.witness]
     doing = {}
     if others and found.primary in states:
         returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=TIMEOUT)) or {}
@@ -187,7 +198,7 @@ class FullChecks:
         # A change in reachability, connections, write state or replication filters outdates the last result.
         samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
         filters = {sample.name: sample.filters for sample in samples if sample.filters}
-        keepers = {sample.name: sample.keeper_ok for sample in samples}
+        keepers = {s.name: (s.keeper_ok, s.replica_enabled, witnesses.is_filling_up(s.witness)) for s in samples}
         seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
         known = self._known.get(config.name)
         if known is None:

@@ -15,13 +15,14 @@ large transaction is being received, when neither the heartbeat count nor the la
 
 from __future__ import annotations
 
+import json
 from typing import AbstractSet, Mapping, Optional, Sequence
 
-from ..server import disk_full
+from ..server import disk_full, witness
 from ..server.dialect import Dialect
 from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
-from ..server.state import TermRow
+from ..server.state import OFF, TermRow, WitnessTail
 from .sample import Sample
 
 Row = Sequence[Optional[bytes]]
@@ -56,7 +57,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
     ),
     ("source_enabled", "{source_enabled}"),
     ("wait_count", "{wait_count}"),
-    ("replica_enabled", "{replica_enabled}"),
+    ("replica_enabled", f"({{replica_enabled}} OR {witness.SIDECAR_ACKNOWLEDGES})"),
     ("source_status", "{source_status}"),
     ("waits", "{waits}"),
     ("sending", "{sending}"),
@@ -72,6 +73,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
     ),
     ("keeper_ok", f"IS_USED_LOCK('{OK_LOCK}') IS NOT NULL"),
 )
+WITNESS_STATEMENT = f"WITNESS {witness.STATUS}"
 NAMES = tuple(name for name, _expression in _COLUMNS)
 
 # The pattern matches the keeper's INSERT, but not this query.
@@ -142,6 +144,8 @@ class Reader:
 
         :raises ValueError: the row is not a result of ``statement``.
         """
+        if len(row) == 1:
+            return self._of_witness(_text(row[0]), asked_at, answered_at)
         if len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
         status = _status(row[23])
@@ -180,6 +184,13 @@ class Reader:
             row[28] == b"1",
         )
 
+    def _of_witness(self, text: str, asked_at: float, answered_at: float) -> Sample:
+        try:
+            status = json.loads(text)
+            return witness_sample(self._name, status, asked_at, answered_at)
+        except (AttributeError, KeyError, TypeError) as error:
+            raise ValueError("cannot parse the status of a witness") from error
+
     def _term_of(self, row: Row) -> Optional[TermRow]:
         key = tuple(row[4:9])
         if key != self._key:
@@ -189,6 +200,25 @@ class Reader:
                 raise ValueError("cannot parse the membership record") from error
             self._key = key
         return self._term
+
+
+def witness_sample(name: str, status: witness.Status, asked_at: float, answered_at: float) -> Sample:
+    """Convert the result of ``WITNESS_STATEMENT``."""
+    receiver = status["receiver"] or {"state": OFF}
+    same = ("source_uuid", "heartbeats", "last_queued", "queueing", "error_number", "error", "relay_bytes")
+    return Sample(
+        name,
+        asked_at,
+        answered_at,
+        status["server_uuid"],
+        writable=False,
+        clock=status["clock"],
+        term=term_from_row(status["term"]) if status["term"] else None,
+        receiver=receiver["state"],
+        replica_enabled=status["acknowledge"],
+        witness=WitnessTail(status["size"], status["limit"]),
+        **{key: receiver[key] for key in same if key in receiver},
+    )
 
 
 def _term(row: Row) -> Optional[TermRow]:

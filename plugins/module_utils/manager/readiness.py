@@ -223,6 +223,7 @@ def stalled_appliers(watched: ClusterState, primary: str) -> dict[str, float]:
         name: round(mark.answer.asked_at - mark.beat_from, 1)
         for name, mark in watched.marks.items()
         if name in watched.attached and isinstance(mark.answer, Sample) and mark.answer.beat != own.answer.beat
+        if not mark.answer.witness
     }
     moved = own.answer.asked_at - own.beat_from
     # A replica that receives nothing has nothing to apply.
@@ -258,7 +259,11 @@ def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str)
     answering = reachable_semi_sync_replicas(watched)
     unhealthy = {name: why for name, why in stuck_members(watched, primary).items() if name in answering}
     idle = stalled_appliers(watched, primary)
-    if answering and all(name in idle or name in unhealthy for name in answering):
+    servers = [name for name, m in answering.items() if isinstance(m.answer, Sample) and not m.answer.witness]
+    if answering and not servers:
+        yield "no database server is a reachable semi-sync replica, and a witness cannot be promoted"
+        return
+    if answering and all(name in idle or name in unhealthy for name in servers):
         yield f"no candidate can apply its relay log (stalled appliers: {', '.join(sorted(idle)) or 'none'})"
     required = min(locks_required(term.n, term.k), term.n)
     out_of_space = [n for n, m in answering.items() if isinstance(m.answer, Sample) and m.answer.no_space]

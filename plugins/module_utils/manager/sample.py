@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
-from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, ON, TLS_FAILED, TermRow
+from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, ON, TLS_FAILED, TermRow, WitnessTail
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,6 +28,7 @@ class Sample:
       number of replicas to which it is sending an event then.
     * ``filters``: the number of replication filter rules on this replica.
     * ``keeper_ok``: its keeper runs and reports no problem; only a hint that the report has changed.
+    * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
     """
 
     name: str
@@ -62,6 +63,7 @@ class Sample:
     no_space: bool = False
     filters: int = 0
     keeper_ok: bool = False
+    witness: Optional[WitnessTail] = None
 
     @property
     def progress(self) -> tuple[str, int, str, str, int]:

@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
-from ..server.state import Observation, TermRow
+from ..server.state import Member, Observation, TermRow
 from . import readiness
 from .config import ClusterConfig
 from .failover_dry_run import simulate_failover
@@ -68,6 +68,7 @@ def cluster_status(
                 "applies_nothing_s": idle.get(m.name),
                 "doing": doing.get(m.name, ""),
                 "errant": errant.get(m.name, ""),
+                **_witness(view, m, survey),
             }
             for m in view.config.members
         },
@@ -75,6 +76,20 @@ def cluster_status(
         "backups": backups,
         "layout": layout_options(view.config, term),
         "updated_at": view.updated_at,
+    }
+
+
+def _witness(view: View, member: Member, survey: Optional[FullCheck]) -> dict[str, Any]:
+    """Return whether the member is or has a witness, and what that stores. Only a full check reads a sidecar."""
+    term, mark = view.watched.term, view.watched.marks.get(member.name)
+    sidecar = term is not None and any(m.name == member.name and m.sidecar_port for m in term.members)
+    polled = mark.answer.witness if mark and isinstance(mark.answer, Sample) else None
+    tail = polled or (survey.tails.get(member.name) if survey else None)
+    return {
+        "witness": member.witness,
+        "sidecar": sidecar,
+        "witness_bytes": tail.size if tail else None,
+        "witness_limit_bytes": tail.limit if tail else None,
     }
 
 
@@ -96,6 +111,7 @@ def layout_options(config: ClusterConfig, term: Optional[TermRow] = None) -> dic
                 "acknowledges": m.acknowledges and not recorded.get(m.name, m).read_replica,
                 "replication_delay": m.replication_delay,
                 "never_promote": m.never_promote or recorded.get(m.name, m).never_promote,
+                **({"witness": True} if m.witness else {}),
             }
             for m in config.members
         ],

@@ -745,7 +745,7 @@ class Manager:
         if group:
             return explained(cluster, group)
         known = self._cluster(cluster)
-        pool = Members(known.config.candidates, known.config.login, connect_within=EXPLAIN_SECONDS)
+        pool = Members(known.config.candidates, known.config.login, connect_within=EXPLAIN_SECONDS, witnesses=True)
         try:
             observation = pool.observe(within=EXPLAIN_SECONDS)
         finally:

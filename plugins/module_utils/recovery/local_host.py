@@ -139,6 +139,7 @@ def read_peers(session: Session, term: Optional[TermRow]) -> list[Mapping[str, A
         return [
             {"name": each.name, "host": each.host, "port": each.replication_port, "server_uuid": each.server_uuid}
             for each in (term.members if term else ())
+            if not each.witness
         ]
     peers: list[Mapping[str, Any]] = []
     for each in group.instances:

@@ -21,6 +21,7 @@ candidate.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
 import socket
 import time
@@ -29,15 +30,15 @@ from typing import Callable, Optional, Sequence
 from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import GtidSet
-from ..replication import repoint
+from ..replication import receivers, repoint
 from ..server.accounts import replication_user
 from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
-from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState
+from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Rejoin, ServerState
 from ..service_log import stdout_log
 from ..service_runner import EXIT_CONFIG, argument_parser
-from ..topology import reattachment
+from ..topology import lineage, reattachment
 from ..topology.observe import Members
 from . import config, errant, peers, record, reopen, self_clone
 from .announce import announce, build_row
@@ -76,9 +77,12 @@ class RejoinService:
         self._host = host
         self._clone: Optional[self_clone.Attempt] = None
         """The automatic clone that is due."""
-        self._peers = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
+        self._peers = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT, witnesses=True)
         local_login = Login(settings.root, unix_socket=settings.socket)
-        self._local = Members([Member(settings.name, "localhost", 0)], local_login, connect_within=STATEMENT_WITHIN)
+        own = [member for member in settings.members if member.name == settings.name]
+        self._local = Members(
+            own, settings.login, logins={settings.name: local_login}, connect_within=STATEMENT_WITHIN, witnesses=True
+        )
 
     def close(self) -> None:
         self._local.close()
@@ -154,12 +158,16 @@ class RejoinService:
     def _rejoin(self, found: Replica) -> str:
         """Start replication if possible. Return the line to log once connected; empty if it does not replicate."""
         # Read this server's GTIDs before the primary's, or transactions replicated in between would look errant.
-        state = read_state(self._session, within=STATEMENT_WITHIN)
+        state = self._local.read(self._settings.name, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
         found = dataclasses.replace(found, primary=primary)
         if primary.offline_mode and self._return_to_successor(state, found):
             return ""
         new_primary = peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN)
+        if isinstance(state.sidecar, ServerState) and not errant.is_registered(state, found):
+            ahead = functools.partial(lineage.ahead, primary=primary, promotions=new_primary.promotions)
+            receivers.release_sidecar(self._local, state, ahead, within=STATEMENT_WITHIN)
+            state = self._local.read(self._settings.name, within=STATEMENT_WITHIN)
         extra = errant.find(state, new_primary)
         if extra.gtids and self_clone.is_replicating(state) and not errant.is_registered(state, found):
             # No transaction may arrive, or move between the logs, while they are archived.
@@ -167,7 +175,7 @@ class RejoinService:
             repoint.stop_applier(self._session, within=STALLED_AFTER)
             state = read_state(self._session, within=STATEMENT_WITHIN)
             extra = errant.find(state, new_primary)
-        gap = primary.purged - state.received
+        gap = primary.purged - state.stored
         if extra.gtids and not self._handle_errant(state, found, extra):
             return ""
         if not gap:
@@ -237,16 +245,11 @@ class RejoinService:
         return still_pending(record.read(self._settings.records), state.server_uuid, _cloned_at(self._session))
 
     def _attach(self, state: ServerState, primary: ServerState, *, acknowledge: bool) -> None:
-        repoint.repoint(
-            self._session,
-            state,
-            self._peers.member(primary.name),
-            replication_user(self._settings.prefix, state.server_id),
-            self._settings.password,
-            ca=self._settings.replication_ca,
-            acknowledge=acknowledge,
-            within=CONNECTED_WITHIN,
-            stall=STALLED_AFTER,
+        settings = self._settings
+        user = replication_user(settings.prefix, state.server_id)
+        link = receivers.Link(self._peers.member(primary.name), user, settings.password, settings.replication_ca)
+        receivers.repoint_member(
+            self._local, state, link, acknowledge=acknowledge, within=CONNECTED_WITHIN, stall=STALLED_AFTER
         )
 
     def _verify(self, pending: record.Record, found: Replica) -> bool:

@@ -71,7 +71,7 @@ def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
     if stopped_server.ended_as_replica(paths, own_uuid):
         log("this server was a replica: no unacknowledged transactions in the binlog; starting mysqld")
         return
-    pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
+    pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT, witnesses=True)
     try:
         found = peers.ask(pool, own_uuid, settings.timeouts, log, skip_settle=functools.partial(_all_replicated, paths))
         if isinstance(found, StillPrimary):

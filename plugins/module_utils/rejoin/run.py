@@ -126,7 +126,9 @@ class Rejoin:
         self._connect_timeout = connect_timeout
         self._log = log
         self._pool = Members(members, login, connect_within=connect_timeout)
-        self._peers = Members([m for m in members if m.name != request.name], login, connect_within=connect_timeout)
+        self._peers = Members(
+            [m for m in members if m.name != request.name], login, connect_within=connect_timeout, witnesses=True
+        )
 
     def run(self) -> Result:
         """Run the rejoin.

@@ -11,7 +11,7 @@ import time
 from typing import Any, Callable, Mapping, Optional
 
 from ..clone.copy import clone, protect_failed_recipient
-from ..errors import HaError
+from ..errors import HaError, defect
 from ..gtid import GtidSet
 from ..server import applier as applying
 from ..server import schema
@@ -22,9 +22,9 @@ from ..server.session import CloneLogin, Row, Session, StatementFailed
 from ..server.state import OFF, ON, PENDING, ServerState
 from ..topology import lineage
 from ..topology.observe import Members
-from . import repoint, semi_sync, steps
+from . import receivers, repoint, semi_sync, steps
 from .facts import DUMP_THREADS
-from .situation import DesiredState, Situation, find_primary
+from .situation import DesiredState, Situation, account_of, find_primary
 from .steps import Step
 
 _NO_SUCH_THREAD = 1094
@@ -94,7 +94,10 @@ class StepExecutor:
         """
         session = self._pool.session(step.name)
         state = situation.observation.states[step.name]
-        self._require_same_server(session, step.server_uuid)
+        if state.witness:
+            repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
+        else:
+            self._require_same_server(session, step.server_uuid)
         handler: Callable[[Any, Session, ServerState, Situation], None] = getattr(self, f"_do_{type(step).__name__}")
         handler(step, session, state, situation)
 
@@ -256,6 +259,7 @@ class StepExecutor:
     def _do_StopAcknowledging(
         self, step: steps.StopAcknowledging, session: Session, state: ServerState, situation: Situation
     ) -> None:
+        receivers.release_sidecar(self._pool, state, self._errant(situation), within=self._options.statement)
         semi_sync.set_acknowledge(session, False, within=self._options.statement)
         threads = repoint.read_threads(session, within=self._options.statement)
         if not threads.configured or threads.receiver == OFF:
@@ -293,25 +297,45 @@ class StepExecutor:
             schema.mark_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
 
     def _do_Repoint(self, step: steps.Repoint, session: Session, state: ServerState, situation: Situation) -> None:
-        primary = situation.observation.states[step.primary]
-        promotions = situation.facts_of(step.primary).promotions
-        repoint.repoint(
-            session,
+        receivers.repoint_member(
+            self._pool,
             state,
-            situation.observation.member(step.primary),
-            step.user,
-            self._options.replication_password,
-            ca=self._desired.ca,
-            connect_retry=self._desired.connect_retry,
-            heartbeat_period=self._desired.heartbeat_period,
+            self._link(situation, step.primary, step.user),
             acknowledge=step.acknowledge,
             still_locked=self._still_locked,
-            errant=lambda received: lineage.ahead(received, primary, promotions),
+            errant=self._errant(situation),
+            base=step.base,
             within=self._options.stall,
             stall=self._options.stall,
         )
         if step.wait:
             self._connected(session, situation)
+
+    def _link(self, situation: Situation, primary: str, user: str) -> receivers.Link:
+        desired, password = self._desired, self._options.replication_password
+        target = situation.observation.member(primary)
+        return receivers.Link(target, user, password, desired.ca, desired.connect_retry, desired.heartbeat_period)
+
+    def _primary(self, situation: Situation) -> ServerState:
+        primary = find_primary(situation, self._desired)
+        if primary is None:
+            raise defect("a step without a primary")
+        return situation.observation.states[primary.name]
+
+    def _errant(self, situation: Situation) -> receivers.Errant:
+        def errant(received: GtidSet) -> GtidSet:
+            primary = self._primary(situation)
+            return lineage.ahead(received, primary, situation.facts_of(primary.name).promotions)
+
+        return errant
+
+    def _do_ResetWitness(
+        self, step: steps.ResetWitness, session: Session, state: ServerState, situation: Situation
+    ) -> None:
+        if state.witness:
+            receivers.reset(session, self._errant(situation), within=self._options.statement)
+        else:
+            receivers.release_sidecar(self._pool, state, self._errant(situation), within=self._options.statement)
 
     def _do_SetDelay(self, step: steps.SetDelay, session: Session, state: ServerState, situation: Situation) -> None:
         repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
@@ -339,6 +363,7 @@ class StepExecutor:
     ) -> None:
         repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
         repoint.start_applier(session, within=self._options.statement)
+        # A stopped sidecar is left to ``Acknowledge``, which also checks its source.
         repoint.start(session, within=self._options.statement)
         self._connected(session, situation)
 
@@ -353,7 +378,7 @@ class StepExecutor:
             self._guard(attached >= step.clients, session, "too few other replicas acknowledge", attached=attached)
         # Stop the applier first, as STOP REPLICA does: without a receiver it may wait for the rest of a transaction.
         repoint.stop_applier(session, within=self._options.connect)
-        repoint.stop_receiver(session, within=self._options.connect)
+        receivers.stop(self._pool, step.name, within=self._options.connect)
 
     def _do_WaitConnected(
         self, step: steps.WaitConnected, session: Session, state: ServerState, situation: Situation
@@ -387,6 +412,16 @@ class StepExecutor:
             registered = {m.server_uuid for m in term.acknowledgers}
             self._guard(step.server_uuid in registered, session, "it is not registered")
         repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
+        if step.by_sidecar:
+            link = self._link(situation, self._primary(situation).name, account_of(self._desired, state))
+            errant, within = self._errant(situation), self._options.connect
+            sidecar = receivers.acknowledge_by_sidecar(self._pool, state, link, errant, within=within)
+            self._connected(session, situation)
+            self._connected(sidecar, situation)
+            return
+        if state.recorded_sidecar and state.recorded_sidecar.receiver:
+            receivers.hand_over_to_server(self._pool, state, within=self._options.statement, stall=self._options.stall)
+            self._still_locked()
         # Stop first: after a kill, a running receiver with the setting enabled would look as if it acknowledged.
         repoint.stop_receiver(session, within=self._options.connect)
         semi_sync.set_acknowledge(session, True, within=self._options.statement)
@@ -394,7 +429,7 @@ class StepExecutor:
         self._connected(session, situation)
         self._until(
             session,
-            lambda: self._status(session, "rpl_semi_sync_replica_status") == "ON",
+            lambda: semi_sync.acknowledges(session, within=self._options.statement),
             "does_not_acknowledge",
             "the receiver is running, but semi-sync is not active on it",
         )

@@ -9,11 +9,11 @@ from __future__ import annotations
 from ..clone.facts import is_alive, read_progress
 from ..clone.plan import emptied_by_failed_clone
 from ..clone.progress import LOCAL
-from ..server import schema
+from ..server import schema, witness
 from ..server.deadline import Deadline
 from ..server.read import read_log
 from ..server.schema import SCHEMA, TABLES
-from ..server.session import Session, StatementFailed
+from ..server.session import KNOWS_WITNESSES, PROGRAM, Session, StatementFailed
 from .situation import ServerFacts
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
@@ -44,6 +44,15 @@ _WORKER = """SELECT LAST_ERROR_MESSAGE AS message FROM performance_schema.replic
     WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_TIMESTAMP DESC LIMIT 1"""
 
 
+# Keepers and managers are the services whose accounts may write the heartbeat, unless a manager uses another account.
+_OUTDATED = f"""SELECT DISTINCT t.PROCESSLIST_USER AS user, t.PROCESSLIST_HOST AS host
+    FROM performance_schema.threads t JOIN performance_schema.session_connect_attrs a USING (PROCESSLIST_ID)
+    WHERE a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE LIKE '{PROGRAM}%'
+        AND (a.ATTR_VALUE = '{PROGRAM} manager' OR CAST(t.PROCESSLIST_USER AS BINARY) IN (
+            SELECT CAST(User AS BINARY) FROM mysql.tables_priv WHERE Db = '{SCHEMA}' AND Table_name = 'heartbeat'))
+        AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs k
+            WHERE k.PROCESSLIST_ID = t.PROCESSLIST_ID AND k.ATTR_NAME = '{KNOWS_WITNESSES}')"""
+
 # MySQL stores the replication password in clear text in this table.
 _ANOTHER_PASSWORD = """SELECT COUNT(*) AS n FROM mysql.slave_master_info
     WHERE Channel_name = '' AND CAST(User_password AS BINARY) <> CAST(%s AS BINARY)"""
@@ -57,6 +66,11 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
     :param tables: also list the tables that are unsuitable for lossless replication. This is slow with many tables.
     :raises StatementFailed: see ``Session.query``.
     """
+    if witness.is_witness(session):
+        options = {"password": password} if password else {}
+        return ServerFacts(
+            another_password=witness.execute(session, witness.STATUS, within=within, **options)["another_password"]
+        )
     deadline = Deadline(within)
     unfit = session.query(_TABLES, within=deadline.left) if tables else ()
     counts = session.one(_COUNTS, within=deadline.left)
@@ -82,6 +96,12 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         ),
         applier_error=str(session.one(_WORKER, within=deadline.left).get("message") or ""),
     )
+
+
+def read_outdated_services(session: Session, *, within: float) -> tuple[str, ...]:
+    """Describe the keepers and managers of earlier releases that are connected to this server."""
+    rows = session.query(_OUTDATED, within=within)
+    return tuple(f"the service that logs in to {session.name} as {row['user']} from {row['host']}" for row in rows)
 
 
 def _binlog_filters(session: Session, within: float) -> tuple[str, ...]:

@@ -230,7 +230,7 @@ class _MemberPlanner(Planner):
                 "Check that no other server was promoted, then re-point it (mysql_member, state repointed).",
             ).reasons
         found = list(refusals.check_replica(self.situation, self.desired, state, self.primary))
-        if operation == START:
+        if operation == START and not state.witness:
             # An operator who fixed the applier's error may start it. If it stops again, that is reported.
             found = [reason for reason in found if reason.code != "applier_broken"]
             wrong_source = self._wrong_source(state)
@@ -246,7 +246,7 @@ class _MemberPlanner(Planner):
             if member is not None:
                 yield from refusals.check_server(self.situation, self.desired, member, state)
         yield from found
-        empty = not state.executed and not (state.receiver and state.receiver.source_host)
+        empty = not state.witness and not state.executed and not (state.receiver and state.receiver.source_host)
         if empty or self.situation.facts_of(state.name).wiped_by_clone:
             yield _reason(
                 "member_is_empty",
@@ -321,7 +321,7 @@ class _MemberPlanner(Planner):
         errant_gtids = refusals.errant(self.situation, state, self.primary)
         receives = state.receiver is not None and state.receiver.state != OFF
         will_apply = state.applier is not None and state.applier.state != OFF and state.applier.delay > 0
-        if errant_gtids and (receives or will_apply) and state.server_uuid not in self.registered:
+        if errant_gtids and (receives or will_apply) and state.server_uuid not in self.registered and not state.witness:
             return steps.SetAside(state.name, state.server_uuid, errant_gtids)
         return None
 
@@ -342,7 +342,7 @@ class _MemberPlanner(Planner):
             return self._disable_misplaced_semi_sync_on(state) or self._readmit(state, account)
         return (
             self._disable_misplaced_semi_sync_on(state)
-            or self._start_stopped_threads(state)
+            or (self._attach([state]) if state.witness else self._start_stopped_threads(state))
             or self._connect([state], 1)
         )
 
@@ -358,7 +358,9 @@ class _MemberPlanner(Planner):
             lag_seconds is not None and lag_seconds <= CAUGHT_UP
         ):
             return None
-        return steps.WaitReceived(state.name, state.server_uuid, self.primary.name, self.primary.executed, applied=True)
+        return steps.WaitReceived(
+            state.name, state.server_uuid, self.primary.name, self.primary.executed, applied=not state.witness
+        )
 
     def _register(self) -> Optional[Decision]:
         what = f"{self.request.member} in service"
@@ -373,7 +375,7 @@ class _MemberPlanner(Planner):
     def _stop(self) -> Optional[Decision]:
         state = self._state
         receiver, applier = state.receiver, state.applier
-        if receiver is None or applier is None or receiver.state == applier.state == OFF:
+        if receiver is None or applier is None or (receiver.state == OFF and (applier.state == OFF or state.witness)):
             return None
         clients = 0
         if self._may_acknowledge(state) and receiver.state != OFF:

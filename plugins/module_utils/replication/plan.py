@@ -26,13 +26,14 @@ from typing import Callable, Iterable, Optional, Union
 
 from ..clone.plan import choose_donor, donors_in_order
 from ..errors import defect
+from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
 from ..topology import reattachment
 from ..topology.durability import availability_risks
-from . import refusals, steps
+from . import refusals, steps, witness_plan
 from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
 from .steps import Step
 
@@ -58,7 +59,7 @@ _Stage = Callable[[], Optional[Decision]]
 
 def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, ``Settled`` if there is none, or a ``Refusal`` with all reasons if the run must stop."""
-    desired = apply_out_of_service(desired, situation)
+    desired = apply_out_of_service(witness_plan.with_recorded_witnesses(desired, situation), situation)
     primary = find_primary(situation, desired)
     reasons = refusals.find_reasons(situation, desired, primary)
     if reasons:
@@ -85,6 +86,7 @@ class Planner:
         self.others: list[ServerState] = [
             s for s in situation.observation.states.values() if s.server_uuid != state.server_uuid
         ]
+        self.others.sort(key=lambda s: bool(s.witness))  # a witness begins at what the database servers have
         members = {m.name: m for m in desired.members}
         self.replicas = [s for s in self.others if s.name in members]
         # Members that are out of service are left unchanged.
@@ -145,6 +147,7 @@ class Planner:
             self._shrink,
             self._raise_k,
             self._update_description,
+            lambda: self._apply_sidecar_record(kept),
         )
 
     @property
@@ -183,6 +186,8 @@ class Planner:
         semi = state.semi_sync
         if semi.source_enabled:
             return steps.Disarm(state.name, state.server_uuid)
+        if isinstance(state.sidecar, ServerState) and state.sidecar.receiver and not state.recorded_sidecar:
+            return steps.ResetWitness(state.name, state.server_uuid, "no membership record lists it")
         if (semi.replica_enabled or semi.replica_active) and not self._may_acknowledge(state):
             desired_member = state.name in self.desired.names
             why = "it is not registered" if desired_member else "it is no longer a member"
@@ -223,6 +228,8 @@ class Planner:
         return None
 
     def _attach_one(self, state: ServerState, last: bool) -> Optional[Decision]:
+        if state.witness and state.server_uuid not in self.registered and self._errant(state):
+            return steps.ResetWitness(state.name, state.server_uuid, f"{self.primary.name} lacks {self._errant(state)}")
         wipes = self._data_to_overwrite(state)
         if wipes is not None:
             return self._clone(state, wipes)
@@ -233,9 +240,24 @@ class Planner:
         if why:
             # Before the first membership record the setting is kept. Afterwards the record decides.
             acknowledge = state.server_uuid in self.registered if self.term else state.semi_sync.replica_enabled
-            step = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, acknowledge, why)
+            base = self._base() if state.witness else EMPTY
+            if base is None and (not state.executed or self.primary.purged - state.executed):
+                return None  # see _warnings
+            step = steps.Repoint(
+                state.name, state.server_uuid, self.primary.name, account, acknowledge, why, base=base or EMPTY
+            )
             return self._refuse_to_undo_a_failover(state) or step
         return self._start_stopped_threads(state)
+
+    def _errant(self, state: ServerState) -> GtidSet:
+        return refusals.errant(self.situation, state, self.primary)
+
+    def _base(self) -> Optional[GtidSet]:
+        """Return where a witness may begin; None while a database server in the quorum is unreachable."""
+        if self.term is None:
+            return witness_plan.base(self.primary, [s for s in self.acknowledgers if not s.witness])
+        servers = [self.situation.observation.by_uuid(uuid) for uuid, m in self.registered.items() if not m.witness]
+        return witness_plan.base(self.primary, servers)
 
     def _start_stopped_threads(self, state: ServerState) -> Optional[Decision]:
         if state.receiver is None or state.applier is None:
@@ -309,6 +331,8 @@ class Planner:
         wrong_source, seen = self._wrong_source(state), state.receiver
         if wrong_source or seen is None:
             return wrong_source
+        if state.witness and seen.state != ON and self.primary.purged - state.received:
+            return f"{self.primary.name} has purged what it needs next"
         if seen.user != account:
             return f"it logs in as {seen.user or '(no user)'}"
         if not seen.auto_position:
@@ -334,7 +358,7 @@ class Planner:
             return "it has no source"
         if (seen.source_host, seen.source_port) != (self.own.host, self.own.replication_port):
             return f"it replicates from {seen.source_host}:{seen.source_port}"
-        if seen.source_uuid and seen.source_uuid != self.primary.server_uuid and seen.state == ON:
+        if seen.source_uuid and seen.source_uuid != self.primary.server_uuid and (seen.state == ON or state.witness):
             return f"it replicates from another server at that address ({seen.source_uuid})"
         return ""
 
@@ -366,13 +390,13 @@ class Planner:
         """
         if self.situation.facts_of(state.name).wiped_by_clone:
             return ""
-        errant_gtids = refusals.errant(self.situation, state, self.primary)
-        if errant_gtids:
-            return str(errant_gtids)
+        errant_gtids = self._errant(state)
+        if errant_gtids or state.witness:
+            return str(errant_gtids) or None
         returned = self.situation.facts_of(self.primary.name).returns.get(state.server_uuid)
         if returned in (DIFFERENT, TO_BE_CLONED, PENDING) and state.name in self.desired.expendable:
             return "rewound data that was not verified against the primary"
-        gap = self.primary.purged - state.received
+        gap = self.primary.purged - state.stored
         if state.applier and state.applier.error_number and state.applier.state == OFF:
             return "data on which its applier stopped"
         tables = refusals.unlogged_tables(self.situation, state)
@@ -399,7 +423,10 @@ class Planner:
         acknowledging = [s for s in attached if self._acknowledging(s) and s.server_uuid in self.registered]
         spare = self.term is None or len(acknowledging) > self._k
         donors = donors_in_order(
-            [s for s in attached if s.name != state.name], {s.name for s in acknowledging}, self.primary, spare=spare
+            [s for s in attached if s.name != state.name and not s.witness],
+            {s.name for s in acknowledging},
+            self.primary,
+            spare=spare,
         )
         facts = self.situation.facts_of
         donor = choose_donor(
@@ -448,8 +475,26 @@ class Planner:
 
     def _acknowledge(self, states: Iterable[ServerState]) -> Optional[Decision]:
         for state in states:
-            if self._replicates_from_primary(state) and not self._acknowledging(state):
-                return steps.Acknowledge(state.name, state.server_uuid)
+            if not self._replicates_from_primary(state) or state.silent_sidecar:
+                continue
+            sidecar = state.recorded_sidecar
+            misplaced = not state.semi_sync.by_sidecar if state.uses_sidecar else bool(sidecar and sidecar.receiver)
+            if misplaced or not self._acknowledging(state):
+                return steps.Acknowledge(state.name, state.server_uuid, state.uses_sidecar)
+        return None
+
+    def _apply_sidecar_record(self, states: Iterable[ServerState]) -> Optional[Decision]:
+        """Wait until the replicas have applied the record that says who acknowledges for them.
+
+        A failover finds a sidecar in its server's own record, so it must not acknowledge before.
+        """
+        for state in states:
+            entry, own = self.registered[state.server_uuid], state.own_entry
+            if self.term is None or not entry.sidecar_port or not self._replicates_from_primary(state):
+                continue
+            applied = own and state.term and (own.sidecar_uuid, state.term.acknowledgement)
+            if applied != (entry.sidecar_uuid, self.term.acknowledgement):
+                return steps.WaitReceived(state.name, state.server_uuid, self.primary.name, self.primary.executed, True)
         return None
 
     def _active(self, uuids: Optional[Iterable[str]] = None) -> list[ServerState]:
@@ -704,6 +749,9 @@ class Planner:
                 continue
             own = uuid == self.primary.server_uuid
             member = self._with_remaining_delay(member, uuid, state)
+            settled = uuid not in self.registered or (state is not None and self._acknowledging(state))
+            recorded = self.term.entry(uuid) if self.term else None
+            member = witness_plan.with_sidecar(member, state, recorded, self.desired, settled=settled)
             rows.append(
                 dataclasses.replace(
                     member, server_uuid=uuid, acknowledges=member.acknowledges if own else uuid in uuids
@@ -743,6 +791,7 @@ class Planner:
             yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, but is configured not to be promoted. Switch over, then run again"
+        yield from witness_plan.warnings(self.served, self.primary, can_begin=self._base() is not None)
         for state in self.served:
             if self._has_manual_delay(state):
                 yield (

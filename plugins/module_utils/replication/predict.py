@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Union
 
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..refusal import Refusal
 from ..server.dialect import RETRY_FOREVER
 from ..server.settings import MAXIMUM_TIMEOUT_MS
@@ -106,9 +106,11 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
         receiver = state.receiver
         if receiver and not step.restart:
             receiver = change(receiver, state=OFF)
-        return change(state, receiver=receiver, semi_sync=_semi(state, replica_enabled=False, replica_active=False))
+        return _acknowledging(change(state, receiver=receiver), False)
     if isinstance(step, steps.Acknowledge):
-        return change(state, semi_sync=_semi(state, replica_enabled=True, replica_active=True))
+        return _acknowledging(state, True, by_sidecar=step.by_sidecar)
+    if isinstance(step, steps.ResetWitness):
+        return _emptied(state) if state.witness else _acknowledging(state, False)
     if isinstance(step, steps.Clone):
         donor = situation.observation.states[step.donor]
         return change(
@@ -139,7 +141,7 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
         return change(
             state,
             receiver=change(state.receiver, state=OFF),
-            applier=change(state.applier, state=OFF),
+            applier=change(state.applier, state=ON if state.witness else OFF),
             semi_sync=_semi(state, replica_active=False),
         )
     if isinstance(step, (steps.StartThreads, steps.WaitConnected)):
@@ -160,8 +162,23 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
             raise AssertionError("cannot wait to receive without a receiver")
         executed = state.executed | step.gtids if step.applied else state.executed
         receiver = change(state.receiver, retrieved=state.receiver.retrieved | step.gtids)
-        return change(state, receiver=receiver, executed=executed)
+        term = situation.term if step.applied else state.term
+        return change(state, receiver=receiver, executed=executed, term=term)
     return state
+
+
+def _emptied(witness: ServerState) -> ServerState:
+    semi_sync = _semi(witness, replica_enabled=False, replica_active=False)
+    return dataclasses.replace(witness, executed=EMPTY, purged=EMPTY, receiver=None, term=None, semi_sync=semi_sync)
+
+
+def _acknowledging(state: ServerState, on: bool, *, by_sidecar: bool = False) -> ServerState:
+    sidecar = state.sidecar
+    if isinstance(sidecar, ServerState):
+        receiver = state.receiver and dataclasses.replace(state.receiver, retrieved=EMPTY)
+        sidecar = dataclasses.replace(sidecar, receiver=receiver) if by_sidecar else _emptied(sidecar)
+    semi_sync = _semi(state, replica_enabled=on, replica_active=on, by_sidecar=by_sidecar)
+    return dataclasses.replace(state, semi_sync=semi_sync, sidecar=sidecar)
 
 
 def _source_uuid(situation: Situation, receiver: Receiver) -> str:
@@ -193,10 +210,6 @@ def _repointed(situation: Situation, desired: DesiredState, step: steps.Repoint,
         retrieved=(state.receiver.retrieved if state.receiver else primary.executed - state.executed)
         | (primary.executed - state.executed),
     )
-    return dataclasses.replace(
-        state,
-        receiver=receiver,
-        applier=dataclasses.replace(state.applier or Applier(ON), state=ON),
-        channels=("",),
-        semi_sync=_semi(state, replica_enabled=step.acknowledge, replica_active=step.acknowledge),
-    )
+    applier = dataclasses.replace(state.applier or Applier(ON), state=ON)
+    state = dataclasses.replace(state, receiver=receiver, applier=applier, channels=("",))
+    return _acknowledging(state, step.acknowledge, by_sidecar=step.acknowledge and state.uses_sidecar)

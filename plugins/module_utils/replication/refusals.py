@@ -15,6 +15,7 @@ from ..server import settings
 from ..server.dialect import MAX_COPIES, version_tuple
 from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
 from ..topology import diagnose, durability, lineage
+from . import witness_plan
 from .situation import DesiredState, Primary, Situation, account_of
 
 LISTED = 50
@@ -31,6 +32,7 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
 def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[Primary]) -> tuple[Reason, ...]:
     """Return every reason against converging now."""
     reasons = [*_invalid_options(situation, desired), *_unusable(situation, desired), *_identities(situation, desired)]
+    reasons += witness_plan.refusals(situation, desired)
     found = list(check_primary(situation, desired, primary))
     reasons += found
     if primary and not found:
@@ -98,18 +100,22 @@ def _delays(desired: DesiredState) -> Iterator[Reason]:
 def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     """Check that a server can be promoted. This is about the inventory, so members out of service count."""
     others = [m for m in desired.members if m.name != primary.name and not m.read_replica]
-    if others and all(m.never_promote for m in others):
+    if others and all(m.never_promote or m.witness for m in others):
         yield _reason(
             "nothing_promotable",
-            f"no replica could replace {primary.name}: every semi-sync replica is marked never_promote",
+            f"no replica could replace {primary.name}: every semi-sync replica is marked never_promote or is a witness",
             "Remove mysql_ha_never_promote from one of them, or add a replica.",
             never=[m.name for m in others],
         )
     first = desired.member(desired.primary)
-    if situation.term is None and first is not None and (first.never_promote or first.replication_delay):
+    if (
+        situation.term is None
+        and first is not None
+        and (first.never_promote or first.replication_delay or first.witness)
+    ):
         yield _reason(
             "never_promoted",
-            f"{first.name} is named as the first primary, but is delayed or marked never_promote",
+            f"{first.name} is named as the first primary, but is delayed, a witness or marked never_promote",
             "Name another server, or remove the setting.",
             member=first.name,
         )
@@ -261,13 +267,13 @@ def _primary_quorum(
     reachable = [m for m in term.acknowledgers if observation.by_uuid(m.server_uuid)]
     # A replica that was re-pointed to another server is no evidence against a promotion, unless so many replicas are
     # reachable that a completed failover must be known to one of them.
-    witnesses = [m for m in reachable if not _follows_another(observation.by_uuid(m.server_uuid), primary)]
-    required = durability.witnesses_required(term.n, term.k) if term.n else 0
+    confirming = [m for m in reachable if not _follows_another(observation.by_uuid(m.server_uuid), primary)]
+    required = durability.confirmations_required(term.n, term.k) if term.n else 0
     enough = durability.freeze_required(term.n, term.k) if term.n else 0
-    if len(witnesses) < required and len(reachable) < enough:
+    if len(confirming) < required and len(reachable) < enough:
         yield _reason(
             "quorum_not_reached",
-            f"{primary.name} is read-only and has no quorum: {len(witnesses)} of {term.n} semi-sync replicas are"
+            f"{primary.name} is read-only and has no quorum: {len(confirming)} of {term.n} semi-sync replicas are"
             f" reachable and have no other source; {required} are required to rule out a promotion",
             "Bring a semi-sync replica back, or fail over if this primary is not to be used again.",
             answering=[m.name for m in reachable],
@@ -308,6 +314,8 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
             how = (
                 f"Set acknowledgements (mysql_ha_wait_for_replica_count) to {answer.k_required}"
                 if answer.possible
+                else f"Put a database server into another {level}: a witness cannot be promoted"
+                if answer.no_database_left
                 else f"Put at most {MAX_COPIES} servers into one {level}: MySQL guarantees no more copies"
                 if answer.k_required > MAX_COPIES
                 else f"It needs k={answer.k_required} and at least as many semi-sync replicas: add replicas outside it"
@@ -367,6 +375,8 @@ def _hint_for_drift(names: Sequence[str]) -> str:
 
 
 def check_server(situation: Situation, desired: DesiredState, member: Member, state: ServerState) -> Iterator[Reason]:
+    if state.witness:
+        return
     filter_drift = settings.filters(state.settings)  # refused below with their own code
     found = settings.drift(state.settings, desired.acknowledgement)
     drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in filter_drift]
@@ -414,6 +424,8 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
 def check_replica(
     situation: Situation, desired: DesiredState, state: ServerState, primary: ServerState
 ) -> Iterator[Reason]:
+    if state.witness:
+        return  # whatever it has can be archived
     retired = list(lineage.check_not_retired(state, situation.term))
     if retired:
         yield from retired
@@ -499,7 +511,7 @@ def check_replica(
             member=state.name,
         )
         return
-    gap = primary.purged - state.received
+    gap = primary.purged - state.stored
     if gap and state.executed:
         yield _reason(
             "purged_transactions_needed",
@@ -531,5 +543,13 @@ def unlogged_tables(situation: Situation, state: ServerState) -> int:
 
 
 def errant(situation: Situation, state: ServerState, primary: ServerState) -> GtidSet:
-    """Return the server's errant GTIDs, including those that it received but has not executed."""
-    return lineage.ahead(state.received, primary, situation.facts_of(primary.name).promotions)
+    """Return the server's errant GTIDs, including those that it received but has not executed.
+
+    Those in the sidecar witness of an unregistered server do not count: they are archived when it is released.
+    """
+    registered = situation.term is not None and state.server_uuid in {
+        m.server_uuid for m in situation.term.acknowledgers
+    }
+    return lineage.ahead(
+        state.received if registered else state.stored, primary, situation.facts_of(primary.name).promotions
+    )

@@ -24,11 +24,13 @@ from typing import Any, Callable, Optional
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..server import applier as applying
+from ..server import witness
 from ..server.applier_progress import StallTimer
 from ..server.deadline import Deadline
 from ..server.dialect import RETRY_FOREVER, SUPER_READ_ONLY
+from ..server.replica_threads import STOP_TIMED_OUT
 from ..server.session import Session, Statement, StatementFailed
-from ..server.state import CONNECTING, OFF, ON, Member, ServerState
+from ..server.state import CONNECTING, OFF, ON, Member, Receiver, ServerState
 from ..topology.lineage import rejoin_command
 from . import semi_sync
 
@@ -37,8 +39,6 @@ POLL_EVERY = 0.05
 ACTIVITY_POLL_EVERY = 0.25
 """Seconds between reads of the applier's activity, which cost more than reads of its position."""
 _START = "START REPLICA FOR CHANNEL ''"
-_STOP_TIMED_OUT = frozenset({1875, 1876})
-"""Errors of a STOP REPLICA that timed out (rpl_stop_replica_timeout). The thread still stops by itself."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,7 +98,30 @@ _READ: tuple[Statement, ...] = (
 
 def read_threads(session: Session, *, within: float) -> Threads:
     """Read both threads. The received set is read before the executed set, so the backlog is never understated."""
+    if witness.is_witness(session):
+        return _on_witness(session, witness.STATUS, within)
     return _execute_and_read(session, within=within)
+
+
+def _on_witness(session: Session, verb: str, within: float) -> Threads:
+    """Run a statement on a witness, which counts as having applied all that it has received."""
+    state = witness.as_state(session.name, witness.execute(session, verb, within=within))
+    seen = state.receiver or Receiver(OFF)
+    return Threads(
+        server_uuid=state.server_uuid,
+        configured=state.receiver is not None,
+        receiver=seen.state,
+        applier=ON,
+        auto_position=True,
+        retrieved=state.executed,
+        executed=state.executed,
+        receiver_error=seen.error_number,
+        receiver_message=seen.error,
+        applier_error=0,
+        applier_message="",
+        source_uuid=seen.source_uuid,
+        queueing=seen.queueing,
+    )
 
 
 def _execute_and_read(session: Session, *statements: Statement, within: float, secret: bool = False) -> Threads:
@@ -173,6 +196,8 @@ def stop_receiver(session: Session, *, within: float) -> Threads:
     :returns: the threads as read after the receiver was seen OFF. From then on ``retrieved`` cannot grow.
     :raises HaError: ``receiver_still_on``.
     """
+    if witness.is_witness(session):
+        return _on_witness(session, witness.STOP, within)
     deadline = Deadline(within)
     # Unconditionally: this also stops a receiver that is about to start, and does nothing without a channel.
     try:
@@ -180,7 +205,7 @@ def stop_receiver(session: Session, *, within: float) -> Threads:
         if threads.receiver == OFF:
             return threads
     except StatementFailed as error:
-        if error.errno not in _STOP_TIMED_OUT:
+        if error.errno not in STOP_TIMED_OUT:
             raise
     return _until(
         session,
@@ -214,12 +239,12 @@ def stop_applier(session: Session, *, within: float) -> Threads:
     """
     deadline = Deadline(within)
     threads = read_threads(session, within=deadline.left)
-    if not threads.configured:
+    if not threads.configured or witness.is_witness(session):
         return threads
     try:
         session.execute("STOP REPLICA SQL_THREAD FOR CHANNEL ''", within=deadline.left)
     except StatementFailed as error:
-        if error.errno not in _STOP_TIMED_OUT:
+        if error.errno not in STOP_TIMED_OUT:
             raise
     return _until(
         session,
@@ -458,9 +483,12 @@ def require_same_read_only_server(session: Session, server_uuid: str, *, within:
 
     :raises HaError: ``another_server``, ``server_is_writable``.
     """
-    seen = session.one(
-        f"SELECT @@GLOBAL.server_uuid AS server_uuid, {SUPER_READ_ONLY} AS super_read_only", within=within
-    )
+    if witness.is_witness(session):
+        seen: dict[str, Any] = {"server_uuid": read_threads(session, within=within).server_uuid, "super_read_only": 1}
+    else:
+        seen = session.one(
+            f"SELECT @@GLOBAL.server_uuid AS server_uuid, {SUPER_READ_ONLY} AS super_read_only", within=within
+        )
     if str(seen["server_uuid"]).lower() != server_uuid:
         raise HaError(
             "another_server",
@@ -479,7 +507,10 @@ def require_same_read_only_server(session: Session, server_uuid: str, *, within:
 
 def start(session: Session, *, within: float) -> None:
     """Start both threads. A thread that is already running is unaffected."""
-    session.execute(_START, within=within)
+    if witness.is_witness(session):
+        _on_witness(session, witness.START, within)
+    else:
+        session.execute(_START, within=within)
 
 
 def _relay_log_lost(name: str, threads: Threads, what: str) -> HaError:

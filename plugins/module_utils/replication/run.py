@@ -19,12 +19,12 @@ from ..refusal import Refusal
 from ..server import accounts, settings
 from ..server.locks import Locks
 from ..server.session import PROGRAM, Login, Session
-from ..server.state import ON, Member, NoAnswer, Observation, ServerState
+from ..server.state import ON, WITNESS, Member, NoAnswer, Observation, ServerState
 from ..topology import durability
 from ..topology.observe import Members
-from . import predict
+from . import predict, witness_plan
 from .effects import ExecutionOptions, StepExecutor
-from .facts import read_facts
+from .facts import read_facts, read_outdated_services
 from .plan import Decide, Settled, next_step
 from .situation import DesiredState, ServerFacts, Situation, find_primary
 
@@ -212,7 +212,13 @@ class _SituationReader:
         self._desired = desired
         self._options = options
         self._connect_timeout = connect_timeout
-        self.pool = self._pool(members)
+        port = desired.sidecar_port if desired.acknowledgement == WITNESS else 0
+        self.pool = self._pool(
+            [
+                dataclasses.replace(m, sidecar_port=port) if port and m.acknowledges and not m.witness else m
+                for m in members
+            ]
+        )
 
     def _pool(self, members: Sequence[Member]) -> Members:
         return Members(
@@ -221,6 +227,7 @@ class _SituationReader:
             settings={"lock_wait_timeout": 5},
             connect_within=self._connect_timeout,
             logins=self._logins,
+            witnesses=True,
         )
 
     def read_situation(self) -> Situation:
@@ -229,19 +236,24 @@ class _SituationReader:
         if term is not None:
             known = {(m.host, m.port) for m in self.pool.members}
             names = {m.name for m in self.pool.members}
-            gone = [m for m in term.acknowledgers if (m.host, m.port) not in known]
+            recorded = dict.fromkeys((*term.acknowledgers, *term.witnesses))
+            gone = [m for m in recorded if (m.host, m.port) not in known]
             if gone:
                 extra = [m if m.name not in names else dataclasses.replace(m, name=f"{m.name} (former)") for m in gone]
                 self.pool.close()
                 self.pool = self._pool((*self.pool.members, *extra))
                 return self.read_situation()
 
+        adds_witnesses = self._tables and witness_plan.adds_witnesses(term, self._desired)
+
         def facts(session: Session) -> ServerFacts:
             # A caller that skips the tables may not be allowed to read passwords either.
             password = self._options.replication_password if self._tables else ""
-            return read_facts(
-                session, self._desired.user_prefix, password, within=self._options.statement, tables=self._tables
-            )
+            within = self._options.statement
+            found = read_facts(session, self._desired.user_prefix, password, within=within, tables=self._tables)
+            if not adds_witnesses or observation.states[session.name].witness:
+                return found
+            return dataclasses.replace(found, outdated_services=read_outdated_services(session, within=within))
 
         outcome = self.pool.on_each(list(observation.states), facts, within=self._options.statement * 1.5)
         read: dict[str, ServerFacts] = {}
@@ -396,7 +408,7 @@ def describe_topology(situation: Situation, desired: DesiredState) -> str:
 def _line(state: Optional[ServerState], primary_uuid: str, registered: set[str]) -> str:
     if state is None:
         return "unreachable"
-    parts = ["writable" if state.writable else "read-only"]
+    parts = ["witness" if state.witness else "writable" if state.writable else "read-only"]
     if state.fenced:
         parts.append("offline (fenced)")
     semi = state.semi_sync
@@ -414,5 +426,5 @@ def _line(state: Optional[ServerState], primary_uuid: str, registered: set[str])
         if state.server_uuid in registered:
             parts.append("registered")
         if semi.replica_enabled:
-            parts.append("acknowledges")
+            parts.append("acknowledges through its sidecar witness" if semi.by_sidecar else "acknowledges")
     return ", ".join(parts)

@@ -11,7 +11,7 @@ from __future__ import annotations
 import time
 
 from ..errors import HaError
-from ..server import dialect
+from ..server import dialect, witness
 from ..server.session import Session, Statement, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
@@ -121,7 +121,17 @@ def disable_source(session: Session, *, applier_may_wait: bool = False, within: 
 # --- the replica side ------------------------------------------------------------------------------------------------
 def set_acknowledge(session: Session, on: bool, *, within: float) -> None:
     """Enable or disable replica-side semi-sync. It takes effect when the receiver next connects."""
-    session.execute(*acknowledge_statement(session, on, within=within), within=within)
+    if witness.is_witness(session):
+        witness.execute(session, witness.ACKNOWLEDGE, on=on, within=within)
+    else:
+        session.execute(*acknowledge_statement(session, on, within=within), within=within)
+
+
+def acknowledges(session: Session, *, within: float) -> bool:
+    """Return whether the running receiver acknowledges."""
+    if witness.is_witness(session):
+        return witness.read_state(session, within=within).semi_sync.replica_active
+    return status(session, "rpl_semi_sync_replica_status", within=within) == "ON"
 
 
 def acknowledge_statement(session: Session, on: bool, *, within: float) -> Statement:

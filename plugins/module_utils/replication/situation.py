@@ -21,6 +21,8 @@ class DesiredState:
     * ``expendable``: servers whose data may be overwritten.
     * ``ca``: a path on the replicas.
     * ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
+    * ``lists_witnesses``: ``members`` includes all witnesses. Otherwise those of the membership record stay.
+    * ``sidecar_port``: the port of the sidecar witnesses; 0 for that in the membership record.
     """
 
     members: tuple[Member, ...]
@@ -34,6 +36,8 @@ class DesiredState:
     connect_retry: int = 1
     heartbeat_period: float = 0.5
     untouched: frozenset[str] = frozenset()
+    lists_witnesses: bool = False
+    sidecar_port: int = 0
 
     @property
     def names(self) -> frozenset[str]:
@@ -61,6 +65,7 @@ class ServerFacts:
       configured one.
     * ``returns``: the outcome of each demoted server's last rejoin (``schema.Rejoin.state``), by server_uuid.
     * ``promotions``: see ``schema.read_promotions``.
+    * ``outdated_services``: the connected keepers and managers that know no witnesses.
     """
 
     without_primary_key: tuple[str, ...] = ()
@@ -77,6 +82,7 @@ class ServerFacts:
     another_password: bool = False
     returns: Mapping[str, str] = dataclasses.field(default_factory=dict)
     promotions: tuple[TermRow, ...] = ()
+    outdated_services: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -125,7 +131,8 @@ def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primar
         state = observation.states.get(name)
         return Primary(name, uuid, "it is writable" if state and state.writable else "the replicas replicate from it")
     states = {m.name: observation.states[m.name] for m in desired.members if m.name in observation.states}
-    full = [n for n, s in states.items() if all(other.received <= s.executed for other in states.values())]
+    servers = {n: s for n, s in states.items() if not s.witness}
+    full = [n for n, s in servers.items() if all(other.received <= s.executed for other in servers.values())]
     if not full:
         return None
     order = [m.name for m in desired.members]

@@ -11,7 +11,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Union
 
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..server.state import TermRow
 
 
@@ -109,7 +109,10 @@ class Clone:
 
 @dataclasses.dataclass(frozen=True)
 class Repoint:
-    """Re-point a replica to the primary. ``wait``: wait until the receiver is connected."""
+    """Re-point a replica to the primary. ``wait``: wait until the receiver is connected.
+
+    ``base``: where a witness continues if it has received less. It does not count when steps are compared.
+    """
 
     name: str
     server_uuid: str
@@ -118,10 +121,24 @@ class Repoint:
     acknowledge: bool
     why: str
     wait: bool = True
+    base: GtidSet = dataclasses.field(default=EMPTY, compare=False)
 
     @property
     def sentence(self) -> str:
         return f"re-point {self.name} to {self.primary} as {self.user}: {self.why}"
+
+
+@dataclasses.dataclass(frozen=True)
+class ResetWitness:
+    """Empty an unregistered witness, or the sidecar witness of this server. Errant transactions are archived."""
+
+    name: str
+    server_uuid: str
+    why: str
+
+    @property
+    def sentence(self) -> str:
+        return f"empty the witness on {self.name}, and archive its errant transactions there: {self.why}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -243,13 +260,19 @@ class WaitReceived:
 
 @dataclasses.dataclass(frozen=True)
 class Acknowledge:
-    """Enable replica-side semi-sync and restart the receiver. Only if registered, or before the first registration."""
+    """Enable replica-side semi-sync and restart the receiver. Only if registered, or before the first registration.
+
+    ``by_sidecar``: its sidecar witness acknowledges in its place.
+    """
 
     name: str
     server_uuid: str
+    by_sidecar: bool = False
 
     @property
     def sentence(self) -> str:
+        if self.by_sidecar:
+            return f"let the sidecar witness of {self.name} acknowledge"
         return f"enable replica-side semi-sync on {self.name}"
 
 
@@ -310,6 +333,7 @@ Step = Union[
     Readmit,
     Clone,
     Repoint,
+    ResetWitness,
     SetDelay,
     SetAside,
     GoOnline,

@@ -27,8 +27,8 @@ from . import keyring, local_account
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
-from .settings import drift, filters
-from .state import ON, ServerState
+from .settings import HAS_SIDECAR, drift, filters
+from .state import ACKNOWLEDGEMENTS, ON, WITNESS, ServerState
 
 PRIMARY, REPLICA, STANDALONE = "primary", "replica", "standalone"
 
@@ -99,6 +99,8 @@ def describe(
     would request a restart forever.
     """
     differs = pending(options, running)
+    if acknowledgement == WITNESS or HAS_SIDECAR in state.settings:
+        differs.pop("sync_relay_log", None)
     missing = [name for name in PLUGINS if name not in plugins] + [keyring.COMPONENT] * lacks_keyring
     role = REPLICA if state.channels else PRIMARY if not state.super_read_only else STANDALONE
     serving = not state.super_read_only and (replicas > 0 or state.semi_sync.source_enabled or bool(schemas))
@@ -252,7 +254,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
     parser.add_argument("--user", default="root")
     parser.add_argument("--config", default="")
-    parser.add_argument("--acknowledgement", choices=["disk", "memory"], default="disk")
+    parser.add_argument("--acknowledgement", choices=ACKNOWLEDGEMENTS, default="disk")
     parser.add_argument("--keyring-file", default="")
     parser.add_argument("--check", action="store_true", help="dry run of adopt: only report whether it would work")
     parser.add_argument("--acknowledge", action="store_true")

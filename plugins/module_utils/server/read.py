@@ -10,7 +10,7 @@ import time
 from typing import Any, Mapping
 
 from ..gtid import GtidSet
-from . import dialect, out_of_band_heartbeat, schema, settings
+from . import dialect, out_of_band_heartbeat, schema, settings, witness
 from .deadline import Deadline
 from .session import Row, Session, Statement, StatementFailed
 from .state import Applier, Receiver, SemiSync, ServerState
@@ -72,11 +72,17 @@ def read_state(session: Session, *, within: float) -> ServerState:
     :param within: timeout in seconds for all statements together.
     :raises StatementFailed: see ``Session.query``.
     """
+    if witness.is_witness(session):
+        return witness.read_state(session, within=within)
     started = time.monotonic()
     rows, channels, connections, terms, beats, published = _read_all(session, Deadline(within))
     values = {str(row["name"]): str(row["value"]) for row in rows}
     session.dialect = dialect.probe(session.version, values)
     status = next((row for row in channels if row.get("Channel_Name", "") == ""), None)
+    term = schema.term_from_row(terms[0]) if terms else None
+    own = term.entry(values["server_uuid"].lower()) if term else None
+    if own and own.sidecar_port:
+        values[settings.HAS_SIDECAR] = "1"
     return ServerState(
         name=session.name,
         server_uuid=values["server_uuid"].lower(),
@@ -94,7 +100,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
         applier=_applier(status) if status else None,
         channels=tuple(str(row.get("Channel_Name", "")) for row in channels),
         semi_sync=_semi_sync(values, session.dialect),
-        term=schema.term_from_row(terms[0]) if terms else None,
+        term=term,
         heartbeats=tuple(schema.heartbeat_from_row(row) for row in beats),
         # Only replicas receive out-of-band heartbeats.
         out_of_band_heartbeats=out_of_band_heartbeat.parse_all(str(row["word"]) for row in published if status),

@@ -108,8 +108,19 @@ INSERT_TERM = f"""INSERT INTO {SCHEMA}.term
 _MEMBER_FIELDS = (
     *("name", "server_uuid", "host", "port", "replication_port", "zone", "city", "priority", "acknowledges", "out"),
 )
-_OPTIONAL_MEMBER_FIELDS = ("replication_delay", "never_promote", "read_replica")
+_OPTIONAL_MEMBER_FIELDS = (
+    "replication_delay",
+    "never_promote",
+    "read_replica",
+    "witness",
+    "sidecar_port",
+    "sidecar_uuid",
+)
 """Stored only when set. Earlier releases ignore keys that they do not know."""
+_SEMI_SYNC = "semi_sync"
+"""Holds ``acknowledges`` in a record with witnesses, where that key is always false. A release that knows no witnesses
+then finds no semi-sync replica, and refuses to fail over instead of overlooking a witness in its proof.
+"""
 _INHERITED = "inherited"
 """Key of ``TermRow.inherited`` in the primary's entry of ``members``, which leaves the table's columns as released."""
 
@@ -123,6 +134,8 @@ def members_as_json(row: TermRow) -> str:
     """Serialize the ``members`` column."""
     entries = [member_as_dict(m) for m in row.members]
     for entry in entries:
+        if row.has_witnesses:
+            entry[_SEMI_SYNC], entry["acknowledges"] = entry["acknowledges"], False
         if row.inherited and entry["server_uuid"] == row.primary_uuid:
             entry[_INHERITED] = row.inherited
     return json.dumps(entries, sort_keys=True)
@@ -130,7 +143,10 @@ def members_as_json(row: TermRow) -> str:
 
 def term_from_row(row: Mapping[str, Any]) -> TermRow:
     """Parse a row of ``SELECT_TERM``."""
-    entries = json.loads(row["members"])
+    entries = [
+        dict(entry, acknowledges=entry[_SEMI_SYNC]) if _SEMI_SYNC in entry else entry
+        for entry in json.loads(row["members"])
+    ]
     known = (*_MEMBER_FIELDS, *_OPTIONAL_MEMBER_FIELDS)
     members = tuple(Member(**{field: entry[field] for field in known if field in entry}) for entry in entries)
     return TermRow(

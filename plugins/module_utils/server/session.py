@@ -44,6 +44,8 @@ Statement = tuple[str, Sequence[Any]]
 PROGRAM = "lossless.mysql_ha"
 """The ``program_name`` connection attribute that the server shows."""
 
+KNOWS_WITNESSES = "lossless_ha_witnesses"
+"""A connection attribute that sets this release's services apart from those that would overlook a witness."""
 EXPIRED = frozenset({1820, 1862})
 """Errors for a correct but expired password: 1862 at login or, with ``disconnect_on_expired_password`` off, 1820 on the
 first statement.
@@ -292,6 +294,7 @@ class Session:
         connection = None
         try:
             connection = pymysql.connect(defer_connect=True, **arguments)
+            connection._connect_attrs[KNOWS_WITNESSES] = "1"  # type: ignore[attr-defined]
             if sock is None and not login.unix_socket:
                 sock = _dial(host, port, arguments["connect_timeout"])
             connection.connect(sock)

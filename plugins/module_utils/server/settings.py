@@ -148,6 +148,9 @@ FILTER_REASON = (
     " the server, or run a consistency check"
 )
 
+IS_WITNESS, HAS_SIDECAR = "@witness", "@sidecar"
+"""Keys in ``settings``: the member is a witness, which has no settings; its membership record gives it a sidecar."""
+
 SYNC_RELAY_LOG = Setting("sync_relay_log", "1", "an acknowledgement must survive a power loss of its replica")
 
 # In mysqld-auto.cnf these override the option file at the next start: the server would be writable or asynchronous.
@@ -200,9 +203,13 @@ class Drift:
 def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Drift, ...]:
     """Compare a server's ``settings`` with the required values. Pure.
 
-    :param acknowledgement: ``disk`` requires sync_relay_log=1; ``memory`` allows any value.
+    :param acknowledgement: ``disk`` requires sync_relay_log=1; the other modes allow any value, and so does a sidecar
+        witness, with which that variable is set at run time.
     """
-    required = SETTINGS + REQUIRED_DEFAULTS + ((SYNC_RELAY_LOG,) if acknowledgement == "disk" else ())
+    if IS_WITNESS in values:
+        return ()
+    syncs = acknowledgement == "disk" and HAS_SIDECAR not in values
+    required = SETTINGS + REQUIRED_DEFAULTS + ((SYNC_RELAY_LOG,) if syncs else ())
     found = []
     for setting in required:
         actual = values.get(setting.name)

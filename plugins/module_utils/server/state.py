@@ -17,6 +17,10 @@ ON = "ON"
 CONNECTING = "CONNECTING"
 OFF = "OFF"
 
+DISK, MEMORY, WITNESS = "disk", "memory", "witness"
+ACKNOWLEDGEMENTS = (DISK, MEMORY, WITNESS)
+"""Where a database server's acknowledgement is durable: in its relay log, in its memory, or in its sidecar witness."""
+
 MIGRATION_CHANNEL = "migration"
 """The channel on which a member replicates from a server outside the inventory, before the cutover."""
 
@@ -31,6 +35,9 @@ class Member:
 
     Set only in a membership record: ``out`` is the reason why an operator took it out of service, empty while it is in
     service. ``read_replica`` means that it is configured not to acknowledge, as opposed to not registered yet.
+
+    ``witness``: it is a witness on its own host, not a database server. ``sidecar_port``, ``sidecar_uuid``: those of
+    the witness beside this database server, which may acknowledge in its place.
     """
 
     name: str
@@ -46,11 +53,14 @@ class Member:
     replication_delay: int = 0
     never_promote: bool = False
     read_replica: bool = False
+    witness: bool = False
+    sidecar_port: int = 0
+    sidecar_uuid: str = ""
 
     @property
     def promotable(self) -> bool:
         """Return whether its configuration allows it to be elected."""
-        return self.acknowledges and not self.never_promote and not self.replication_delay
+        return self.acknowledges and not self.never_promote and not self.replication_delay and not self.witness
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,7 +70,8 @@ class Receiver:
     ``state`` is ON, CONNECTING or OFF. ``retrieved`` is RECEIVED_TRANSACTION_SET. ``last_heartbeat_at`` and
     ``last_queued_at`` use this server's clock; ``last_queued_committed_at`` uses the clock of the server that
     originally committed the transaction; 0.0 means never. ``no_space``: the thread is ON but waits for disk space and
-    receives nothing. ``source_log``: the source binlog that it read last.
+    receives nothing. ``source_log``: the source binlog that it read last. ``queueing``: the transaction that a
+    witness is receiving.
     """
 
     state: str
@@ -83,6 +94,7 @@ class Receiver:
     error: str = ""
     no_space: bool = False
     source_log: str = ""
+    queueing: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,7 +110,10 @@ class Applier:
 
 @dataclasses.dataclass(frozen=True)
 class SemiSync:
-    """The source and replica sides of semi-sync. ``*_installed`` is false if the plugin of that side is missing."""
+    """The source and replica sides of semi-sync. ``*_installed`` is false if the plugin of that side is missing.
+
+    ``replica_enabled`` and ``replica_active`` include a sidecar witness. ``by_sidecar``: only that is enabled.
+    """
 
     source_installed: bool = False
     source_enabled: bool = False
@@ -114,6 +129,7 @@ class SemiSync:
     replica_installed: bool = False
     replica_enabled: bool = False
     replica_active: bool = False
+    by_sidecar: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -147,6 +163,19 @@ class TermRow:
     @property
     def n(self) -> int:
         return len(self.acknowledgers)
+
+    @property
+    def witnesses(self) -> tuple[Member, ...]:
+        """Return the members that are witnesses on their own hosts."""
+        return tuple(m for m in self.members if m.witness)
+
+    @property
+    def has_witnesses(self) -> bool:
+        """Return whether the record lists a witness of either kind."""
+        return any(m.witness or m.sidecar_port for m in self.members)
+
+    def entry(self, server_uuid: str) -> Optional[Member]:
+        return next((m for m in self.members if m.server_uuid == server_uuid), None)
 
     @property
     def read_replicas(self) -> tuple[Member, ...]:
@@ -212,12 +241,28 @@ class Rejoin:
 
 
 @dataclasses.dataclass(frozen=True)
+class WitnessTail:
+    """The bytes that a witness stores and may store, and the replicas whose lag keeps it from deleting any."""
+
+    size: int = 0
+    limit: int = 0
+    waits_for: tuple[str, ...] = ()
+
+    @property
+    def usage(self) -> float:
+        return self.size / self.limit if self.limit else 0.0
+
+
+@dataclasses.dataclass(frozen=True)
 class ServerState:
     """The state of one server. ``settings`` holds the raw values of the variables that ``server/settings.py`` checks.
 
     ``binary_log`` is the name of the binlog that was current when the connection was opened; empty if unknown.
     ``clock`` is the server's NOW(6). ``asked_at`` and ``answered_at`` are the observer's monotonic clock before and
     after the queries, and give the age of the values.
+
+    ``witness`` is set on a witness, which has the state of a read-only replica that has applied all it received.
+    ``sidecar``: the state of this database server's sidecar witness, if it has one and the observer reads those.
     """
 
     name: str
@@ -244,6 +289,8 @@ class ServerState:
     asked_at: float = 0.0
     answered_at: float = 0.0
     out_of_band_heartbeats: tuple[OutOfBandHeartbeat, ...] = ()
+    witness: Optional[WitnessTail] = None
+    sidecar: Optional[Answer] = None
 
     @property
     def writable(self) -> bool:
@@ -256,14 +303,44 @@ class ServerState:
         return self.offline_mode
 
     @property
-    def received(self) -> GtidSet:
-        """Return all GTIDs on this server: executed, or received but not yet applied."""
+    def stored(self) -> GtidSet:
+        """Return all GTIDs in this server's own logs: executed, or received but not yet applied."""
         return self.executed | self.receiver.retrieved if self.receiver else self.executed
+
+    @property
+    def received(self) -> GtidSet:
+        """Return all GTIDs that this member may have acknowledged: ``stored``, and those in its sidecar witness."""
+        sidecar = self.recorded_sidecar
+        return self.stored | sidecar.stored if sidecar else self.stored
 
     @property
     def unapplied(self) -> GtidSet:
         """Return the GTIDs that the replica received but has not applied."""
-        return self.receiver.retrieved - self.executed if self.receiver else EMPTY
+        return self.received - self.executed if self.receiver or self.sidecar else EMPTY
+
+    @property
+    def own_entry(self) -> Optional[Member]:
+        """Return this server's entry in the newest membership record that it has applied."""
+        return self.term.entry(self.server_uuid) if self.term else None
+
+    @property
+    def recorded_sidecar(self) -> Optional[ServerState]:
+        """Return the sidecar witness if it is reachable and is the one in ``own_entry``. No other may acknowledge."""
+        if not isinstance(self.sidecar, ServerState):
+            return None
+        entry = self.own_entry
+        return self.sidecar if entry and entry.sidecar_uuid == self.sidecar.server_uuid else None
+
+    @property
+    def silent_sidecar(self) -> Optional[NoAnswer]:
+        """Return why the sidecar witness in ``own_entry`` could not be read. It may be acknowledging."""
+        entry = self.own_entry
+        return self.sidecar if entry and entry.sidecar_port and isinstance(self.sidecar, NoAnswer) else None
+
+    @property
+    def uses_sidecar(self) -> bool:
+        """Return whether its sidecar witness is to acknowledge in its place."""
+        return self.recorded_sidecar is not None and self.term is not None and self.term.acknowledgement == WITNESS
 
     @property
     def in_group(self) -> bool:

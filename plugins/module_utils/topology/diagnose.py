@@ -15,7 +15,7 @@ from ..refusal import Reason
 from ..server import dialect, settings
 from ..server.settings import Drift
 from ..server.state import CONNECTING, OFF, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
-from . import durability, lineage
+from . import durability, lineage, witnesses
 from .durability import DurabilityStatement
 from .semi_sync_report import FRESH_WITHIN
 
@@ -375,6 +375,7 @@ def _writable_primary_verdict(
     if len(attached) < term.n:
         absent = [m.name for m in term.acknowledgers if m.server_uuid not in {s.server_uuid for s in attached}]
         risks.append(f"registered semi-sync replicas that are not acknowledging: {', '.join(absent)}")
+    risks += witnesses.risks(observation)
     risks += [
         _binlog_number_warning(s)
         for s in observation.states.values()
@@ -414,6 +415,7 @@ def _in_service(term: TermRow) -> frozenset[str]:
 def _acknowledging(server: ServerState, primary: ServerState) -> bool:
     return bool(
         server.semi_sync.replica_enabled
+        and (server.semi_sync.replica_active or not server.semi_sync.by_sidecar)
         and server.receiver
         and server.receiver.state == ON
         and server.receiver.source_uuid == primary.server_uuid

@@ -70,7 +70,7 @@ def promotion_known_to(n: int, k: int) -> int:
     return 1 + max(guaranteed_copies(min(k, locks_required(n, k) - 1)), 1)
 
 
-def witnesses_required(n: int, k: int) -> int:
+def confirmations_required(n: int, k: int) -> int:
     """Return how many semi-sync replicas must confirm that there was no promotion before a restarted primary reopens.
 
     A proven promotion stopped n - k + 1 receivers, so any k replicas include one of them. A promotion that an operator
@@ -88,7 +88,8 @@ class LevelStatement:
     ``lost_acknowledgers``: the semi-sync replicas that fail with it. ``may_be_lost``: how many of the n may fail with
     the primary while the rest can still prove that no acknowledged transaction is missing. ``survived``: no more than
     that many fail. ``k_required``: the number of copies that would survive the loss. ``possible``: that k would give
-    them: there are enough semi-sync replicas, and it is at most ``MAX_COPIES``.
+    them: there are enough semi-sync replicas, and it is at most ``MAX_COPIES``. ``no_database_left``: only
+    witnesses remain, which no k makes up for.
     """
 
     level: str
@@ -97,10 +98,13 @@ class LevelStatement:
     survived: bool
     k_required: int
     possible: bool
+    no_database_left: bool = False
 
     @property
     def shortfall(self) -> str:
         """Return why the loss is not survived."""
+        if self.no_database_left:
+            return "it has every database server"
         if self.k_required > MAX_COPIES:
             return f"it has {self.k_required} of the servers, and may have {MAX_COPIES}"
         return f"needs k={self.k_required}"
@@ -164,14 +168,17 @@ def assess_durability(
     for level in LEVELS:
         inside = _colocated(level, primary, others)
         k_required = len(inside) + 1
+        outside = [m for m in others if m.name not in inside]
+        no_database_left = bool(outside) and all(m.witness for m in outside)
         levels.append(
             LevelStatement(
                 level=level,
                 lost_acknowledgers=inside,
                 may_be_lost=may_be_lost,
-                survived=bool(n and 1 <= k <= n and len(inside) <= may_be_lost),
+                survived=bool(n and 1 <= k <= n and len(inside) <= may_be_lost) and not no_database_left,
                 k_required=k_required,
-                possible=k_required <= min(n, MAX_COPIES),
+                possible=k_required <= min(n, MAX_COPIES) and not no_database_left,
+                no_database_left=no_database_left,
             )
         )
     return DurabilityStatement(
@@ -200,6 +207,8 @@ def availability_risks(term: TermRow) -> Iterator[str]:
     n, k = term.n, term.k
     if n == k:
         yield f"losing one more semi-sync replica blocks writes: {k} of {n} must acknowledge"
-    if n - 1 < k:
+    if n and all(m.witness for m in term.acknowledgers):
+        yield "no failover is possible: only witnesses acknowledge"
+    elif n - 1 < k:
         only = "" if n == 1 else f", unless lower_k allows {n - 1}"
         yield f"no failover can complete: a new primary would have {n - 1} semi-sync replicas and wait for {k}{only}"

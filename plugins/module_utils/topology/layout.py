@@ -21,6 +21,7 @@ failover, or no failover restores them.
 """
 
 TOO_FEW_REPLICAS, NO_QUORUM, NO_MAJORITY = "too_few_replicas", "no_quorum", "no_majority"
+NO_DATABASE = "no_database"
 """Why writes are blocked."""
 
 NO_CANDIDATE, K_TOO_HIGH, NO_MANAGER, OTHER_CITY = "no_candidate", "k_too_high", "no_manager", "other_city"
@@ -171,6 +172,8 @@ def _problems(layout: Layout) -> Iterator[tuple[str, str]]:
                 f"an InnoDB Cluster may elect any member, but {special} must not be promoted",
                 "Remove mysql_ha_never_promote and mysql_ha_replication_delay.",
             )
+        if any(m.witness for m in layout.members):
+            yield "an InnoDB Cluster has no witnesses", "Remove the hosts from the group mysql_witness."
         if len(layout.members) > durability.MAX_GROUP_SIZE:
             yield f"an InnoDB Cluster has at most {durability.MAX_GROUP_SIZE} members", "Remove some."
         return
@@ -218,6 +221,8 @@ def assess_loss(layout: Layout, primary: Member, place: Place) -> Loss:
 def _primary_loss(layout: Layout, primary: Member, place: Place, left: Sequence[Member]) -> Loss:
     n = len(layout.voters) - 1
     safe = len(left) >= durability.freeze_required(n, layout.k)
+    if left and all(m.witness for m in left):
+        return Loss(place, primary.name, False, BLOCKED, (NO_DATABASE,))
     if len(left) < durability.locks_required(n, layout.k):
         return Loss(place, primary.name, safe, BLOCKED, (NO_QUORUM,))
     k = min(layout.k, len(left) - 1)
@@ -232,7 +237,7 @@ def _primary_loss(layout: Layout, primary: Member, place: Place, left: Sequence[
         (OTHER_CITY, layout.stay_in_city and bool(candidates) and not nearby),
     )
     causes = tuple(cause for cause, applies in obstacles if applies)
-    electable = nearby if layout.stay_in_city and nearby else candidates or left
+    electable = nearby if layout.stay_in_city and nearby else candidates or [m for m in left if not m.witness]
     commit = _slowest([commit_cost(layout, m, left, k) for m in _preferred(layout, primary, electable)])
     return Loss(place, primary.name, safe, OPERATOR if causes else FAILOVER, causes, k, len(left) - 1 - k, commit)
 

@@ -14,6 +14,7 @@ from .layout_advice import advise
 _CAUSES = {
     planner.TOO_FEW_REPLICAS: "too few semi-sync replicas remain to acknowledge a commit",
     planner.NO_QUORUM: "too few semi-sync replicas remain for a failover",
+    planner.NO_DATABASE: "only witnesses remain, which have no database",
     planner.NO_MAJORITY: "no majority remains",
     planner.NO_CANDIDATE: "every remaining replica is excluded from promotion",
     planner.K_TOO_HIGH: "k must be lowered",

@@ -13,7 +13,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..server import keeper_report
+from ..server import keeper_report, witness
 from ..server.deadline import Deadline
 from ..server.pool import Pool, in_parallel, no_answer
 from ..server.read import read_log, read_state
@@ -22,6 +22,8 @@ from ..server.state import TIMED_OUT, Answer, Member, NoAnswer, Observation, Ser
 
 LOG_WITHIN = 0.25
 """Timeout in seconds for the binlog status query. It takes under a millisecond unless the binlog is being written."""
+_SIDECAR_SHARE = 0.8
+"""The part of a poll's remaining time in which a sidecar witness must respond."""
 
 
 class Members(Pool):
@@ -38,8 +40,11 @@ class Members(Pool):
         logins: Optional[Mapping[str, Login]] = None,
         logs: bool = True,
         batches: bool = False,
+        witnesses: bool = False,
     ) -> None:
-        """:param logs: whether ``observe`` also reads the binlog name and filters."""
+        """:param logs: whether ``observe`` also reads the binlog name and filters.
+        :param witnesses: whether it also reads the witnesses of the membership record. Few accounts may do that.
+        """
         super().__init__(
             members,
             login,
@@ -51,10 +56,72 @@ class Members(Pool):
         )
         self._reads_logs = logs
         self._logs: dict[str, tuple[Session, str, Mapping[str, str]]] = {}
+        self._reads_witnesses = witnesses
+        self._sidecar_ports: dict[str, int] = {}
+        self._sidecars: dict[str, Session] = {}
+
+    def sidecar(self, name: str) -> Optional[Session]:
+        """Return the connection to a member's sidecar witness; None if it had none when its state was last read.
+
+        :raises ConnectFailed: if no connection can be opened.
+        """
+        port, session = self._sidecar_ports.get(name), self._sidecars.get(name)
+        if not port:
+            return None
+        if session is None or not session.usable:
+            host, label = self.member(name).host, f"the sidecar witness of {name}"
+            session = Session.connect(label, host, port, self.login, within=self._connect_within, program=self._program)
+            self._sidecars[name] = session
+        return session
+
+    def read(self, name: str, *, within: float) -> ServerState:
+        """Read one member's state, with that of its sidecar witness.
+
+        :raises ConnectFailed, StatementFailed: the member itself is unreachable.
+        """
+        ends = time.monotonic() + within
+        return self._with_sidecar(name, read_state(self.session(name), within=within), ends)
+
+    def _with_sidecar(self, name: str, state: ServerState, ends: float) -> ServerState:
+        entry = state.own_entry
+        if not self._reads_witnesses or state.witness:
+            return state
+        self._sidecar_ports[name] = self.member(name).sidecar_port or (entry.sidecar_port if entry else 0)
+        if not self._sidecar_ports[name]:
+            return state
+        asked_at = time.monotonic()
+        # A sidecar that hangs must not make its server look unreachable.
+        within = max(ends - asked_at, 0.0) * _SIDECAR_SHARE
+
+        def read() -> Optional[ServerState]:
+            sidecar = self.sidecar(name)
+            return witness.read_state(sidecar, within=within) if sidecar else None
+
+        found = in_parallel({name: read}, within=within)[name]
+        if isinstance(found, ServerState):
+            return witness.with_sidecar(state, dataclasses.replace(found, name=name))
+        if isinstance(found, (ConnectFailed, StatementFailed)):
+            return witness.with_sidecar(state, no_answer(name, found, asked_at))
+        message = f"the sidecar witness of {name}: no response within {within:.1f} s"
+        return witness.with_sidecar(state, NoAnswer(name, TIMED_OUT, message, 0, asked_at, time.monotonic()))
+
+    def close(self) -> None:
+        super().close()
+        while self._sidecars:
+            self._sidecars.popitem()[1].close()
 
     def observe(self, names: Optional[Sequence[str]] = None, *, within: float = 2.0) -> Observation:
         """Read the state of all members, or of the named ones."""
-        selected = [m.name for m in self.members] if names is None else list(names)
+        observation = self._observe([m.name for m in self.members] if names is None else list(names), within)
+        if names is not None or not self._reads_witnesses or observation.term is None:
+            return observation
+        known = len(self.members)
+        if not self.add(observation.term.witnesses):
+            return observation
+        more = self._observe([m.name for m in self.members[known:]], within)
+        return dataclasses.replace(observation, members=self.members, answers={**observation.answers, **more.answers})
+
+    def _observe(self, selected: Sequence[str], within: float) -> Observation:
         started = time.monotonic()
         deadline = Deadline(within)
         wall = time.time()
@@ -64,8 +131,9 @@ class Members(Pool):
             try:
                 session = self.session(name)
                 state = read_state(session, within=deadline.left)
-                if self._reads_logs:
+                if self._reads_logs and not state.witness:
                     state = self._with_log(session, state, started + within - time.monotonic())
+                state = self._with_sidecar(name, state, started + within)
                 # The response time includes connecting.
                 return dataclasses.replace(state, asked_at=asked_at)
             except (ConnectFailed, StatementFailed) as error:
@@ -96,7 +164,8 @@ class Members(Pool):
         def query(name: str) -> tuple[Optional[tuple[keeper_report.Problem, ...]]]:
             return (keeper_report.read(self.session(name), within=within),)
 
-        outcome = in_parallel({name: functools.partial(query, name) for name in observation.states}, within=within)
+        servers = [name for name, state in observation.states.items() if not state.witness]
+        outcome = in_parallel({name: functools.partial(query, name) for name in servers}, within=within)
         return {name: answer[0] for name, answer in outcome.items() if isinstance(answer, tuple)}
 
     def _with_log(self, session: Session, state: ServerState, left: float) -> ServerState:

@@ -25,7 +25,7 @@ from typing import Any, Mapping, Sequence
 from ..server.dialect import MAX_BINLOG_NUMBER
 from ..server.settings import DATA, LATER, Drift, data_omitting_drift, drift, promotion_blockers
 from ..server.state import OFF, Heartbeat, ServerState, TermRow
-from . import durability
+from . import durability, witnesses
 from .semi_sync_report import SemiSyncReport
 
 PROVEN, UNPROVEN, VIOLATED = "proven", "unproven", "violated"
@@ -153,7 +153,10 @@ def why_not_stopped(server: ServerState) -> str:
     receiver = server.receiver
     if receiver is not None and receiver.state != OFF:
         return f"its receiver is {receiver.state}"
-    return ""
+    sidecar = server.recorded_sidecar
+    if sidecar and sidecar.receiver and sidecar.receiver.state != OFF:
+        return f"the receiver of its sidecar witness is {sidecar.receiver.state}"
+    return witnesses.sidecar_problem(server)
 
 
 def _unsafe(server: ServerState, term: TermRow, elected: ServerState) -> tuple[Drift, ...]:

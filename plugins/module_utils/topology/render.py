@@ -73,7 +73,14 @@ def _server(answer: Any, verdict: ServerVerdict) -> dict[str, Any]:
         errant=str(verdict.errant),
         drift=[dataclasses.asdict(d) for d in verdict.drift],
         uptime_s=answer.uptime,
+        witness=_tail(answer),
+        sidecar=_tail(answer.recorded_sidecar),
     )
+
+
+def _tail(state: Optional[ServerState]) -> Optional[dict[str, Any]]:
+    tail = state.witness if state else None
+    return {"size": tail.size, "limit": tail.limit, "waits_for": list(tail.waits_for)} if tail else None
 
 
 def _receiver(state: ServerState) -> Optional[dict[str, Any]]:
@@ -112,6 +119,8 @@ def _details(answer: Any, verdict: ServerVerdict) -> str:
         return "; ".join(verdict.reasons)
     parts = []
     semi = answer.semi_sync
+    if answer.witness:
+        parts.append("witness")
     if verdict.read_replica:
         parts.append("read replica")
     if answer.applier and answer.applier.delay:
@@ -121,7 +130,9 @@ def _details(answer: Any, verdict: ServerVerdict) -> str:
     if semi.source_enabled:
         parts.append(f"waits for {semi.wait_count} of {semi.clients} connected semi-sync replicas")
     if semi.replica_enabled and answer.receiver:
-        parts.append("acknowledges" if answer.receiver.state == "ON" else "does not acknowledge")
+        how = " through its sidecar witness" if semi.by_sidecar else ""
+        active = answer.receiver.state == "ON" and (semi.replica_active or not semi.by_sidecar)
+        parts.append(f"acknowledges{how}" if active else "does not acknowledge")
     if answer.unapplied:
         parts.append(f"{len(answer.unapplied)} to apply")
     if verdict.drift:

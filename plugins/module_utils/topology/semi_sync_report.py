@@ -64,12 +64,12 @@ class SemiSyncReport:
 
 
 def evaluate_heartbeat(
-    term: TermRow, elected: ServerState, witnesses: Sequence[ServerState], *, fresh_within: float = FRESH_WITHIN
+    term: TermRow, elected: ServerState, replicas: Sequence[ServerState], *, fresh_within: float = FRESH_WITHIN
 ) -> SemiSyncReport:
     """Evaluate the last heartbeat of the term's primary.
 
     :param elected: the server to promote. It has applied everything it received, so its heartbeat table is complete.
-    :param witnesses: replicas with stopped receivers. Freshness is measured on those that received as much as
+    :param replicas: replicas with stopped receivers. Freshness is measured on those that received as much as
         ``elected``.
     """
     row = next((b for b in elected.heartbeats if b.server_uuid == term.primary_uuid), None)
@@ -77,11 +77,13 @@ def evaluate_heartbeat(
         return SemiSyncReport(False, ("semi_sync_unobserved",))
     up_to_date = [
         s
-        for s in witnesses
-        if s.receiver
+        for replica in replicas
+        for s in (replica, replica.recorded_sidecar)
+        if s
+        and s.receiver
         and s.receiver.source_uuid == term.primary_uuid
         and s.receiver.last_queued_at
-        and elected.received <= s.received
+        and elected.received <= s.stored
     ]
     out_of_band_heartbeats = {
         s.server_uuid: out_of_band for s in up_to_date for out_of_band in (_newest_out_of_band(term, s),) if out_of_band
@@ -95,15 +97,15 @@ def evaluate_heartbeat(
     if not up_to_date:
         return SemiSyncReport(False, (*reasons, "semi_sync_unobserved"), newest)
     gaps = []
-    for witness in up_to_date:
-        receiver = witness.receiver
+    for replica in up_to_date:
+        receiver = replica.receiver
         if receiver is None:
-            raise AssertionError("a witness must have a receiver")
-        by_row, out_of_band = _gaps_after_row(receiver, row), out_of_band_heartbeats.get(witness.server_uuid)
+            raise AssertionError("a replica must have a receiver")
+        by_row, out_of_band = _gaps_after_row(receiver, row), out_of_band_heartbeats.get(replica.server_uuid)
         by_out_of_band = _gaps_after_out_of_band(receiver, out_of_band) if out_of_band else by_row
         way, gap = (OUT_OF_BAND, by_out_of_band) if max(by_out_of_band) < max(by_row) else (ROW, by_row)
-        gaps.append((max(gap), *gap, witness.server_uuid, way))
-    # One witness with contact long after the last heartbeat shows that it was stale, so the worst gap counts.
+        gaps.append((max(gap), *gap, replica.server_uuid, way))
+    # One replica with contact long after the last heartbeat shows that it was stale, so the worst gap counts.
     worst, gap_primary, gap_replica, uuid, way = max(gaps)
     if worst > fresh_within:
         reasons.append("semi_sync_unobserved")
@@ -163,11 +165,11 @@ def _gaps_after_out_of_band(receiver: Receiver, out_of_band: OutOfBandHeartbeat)
     )
 
 
-def _newest_out_of_band(term: TermRow, witness: ServerState) -> Optional[OutOfBandHeartbeat]:
+def _newest_out_of_band(term: TermRow, replica: ServerState) -> Optional[OutOfBandHeartbeat]:
     """Return the newest out-of-band heartbeat that this replica has from the term's primary."""
     about = (term.primary_uuid, term.term)
     out_of_band_heartbeats = [
-        w for w in witness.out_of_band_heartbeats if (w.heartbeat.server_uuid, w.heartbeat.term) == about
+        w for w in replica.out_of_band_heartbeats if (w.heartbeat.server_uuid, w.heartbeat.term) == about
     ]
     return max(out_of_band_heartbeats, key=lambda w: w.heartbeat.written_at, default=None)
 

@@ -30,7 +30,7 @@ class Session(Batches):
         self.errors: dict[str, HaError] = {}
         self.usable = True
         self.thread_id = 42
-        self.dialect = Dialect((9, 7, 4))
+        self.version, self.dialect = "9.7.4", Dialect((9, 7, 4))
         self.armed = 1
 
     def execute(self, sql: str, values: Any = (), *, within: float) -> None:

@@ -45,6 +45,8 @@ SPARED = SparedAccounts(frozenset({"lossless_keeper", "lossless_admin"}), "lossl
 class Server:
     """A fake session that answers from its fields and records the statements it receives."""
 
+    version = "8.0.33"
+
     def __init__(self) -> None:
         self.usable = True
         self.uuid, self.term, self.revision, self.primary = ME, 7, 9, ME

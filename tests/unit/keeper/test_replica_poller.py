@@ -31,6 +31,8 @@ MEMBERS = [
 class Server:
     """A fake session that answers from its fields and records the statements it receives."""
 
+    version = "8.0.33"
+
     def __init__(self, uuid: str = ME, plugins: str = "source") -> None:
         self.dialect = Dialect((8, 0, 33), plugins)
         self.usable, self.uuid, self.clock = True, uuid, 500.0

@@ -84,6 +84,9 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
         def session(self, name: str) -> Any:
             return SimpleNamespace(name=name, one=lambda *_args, **_kwargs: {"path": "/relay.index"})
 
+        def read(self, name: str, **_kwargs: Any) -> ServerState:
+            return follow.read_state(self.session(name), within=1)
+
         def member(self, name: str) -> Member:
             return next(m for m in self.members if m.name == name)
 

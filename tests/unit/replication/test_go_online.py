@@ -24,6 +24,8 @@ from simulated_cluster import desired_state, lossless, uuid
 class Server(Batches):
     """A fake that is both pool and session, and reports the values of its fields."""
 
+    version = "9.7.4"
+
     def __init__(self, number: int) -> None:
         self.name = f"s{number}"
         self.uuid = uuid(number)

@@ -82,6 +82,9 @@ class FakePool:
     def session(self, name: str) -> Server:
         return self.servers[name]
 
+    def sidecar(self, name: str) -> None:
+        return None
+
 
 def stop(pool: FakePool, clients: int) -> list[str]:
     desired = desired_state((1, 2, 3, 4))

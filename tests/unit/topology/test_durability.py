@@ -86,7 +86,7 @@ def test_two_runs_cannot_both_hold_the_locks(n: int, k: int) -> None:
 
 @pytest.mark.parametrize(("n", "k"), SIZES)
 def test_restart_quorum_detects_any_promotion(n: int, k: int) -> None:
-    witnesses = durability.witnesses_required(n, k)
+    witnesses = durability.confirmations_required(n, k)
     assert k <= witnesses <= n
     assert contained(n, witnesses, durability.freeze_required(n, k)), "a proven promotion"
     pairs = list(combinations(range(n), 2))

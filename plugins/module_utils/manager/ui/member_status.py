@@ -70,7 +70,10 @@ def traits(member: Fields) -> list[str]:
         return [f"read replica, delayed by {format_duration(delay, coarse=True)}"]
     if member.get("read_replica"):
         return ["read replica"]
-    return ["never promoted"] if member.get("never_promote") else []
+    if member.get("witness"):
+        return ["witness"]
+    flags = (("never_promote", "never promoted"), ("sidecar", "with a sidecar witness"))
+    return [text for key, text in flags if member.get(key)]
 
 
 def link(member: Fields, cluster: Fields) -> tuple[str, str]:

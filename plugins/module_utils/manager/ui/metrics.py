@@ -202,6 +202,28 @@ def _members(rows: Sequence[severity.Row]) -> Iterator[Family]:
         "Replication lag, beyond any configured replication delay.",
         [(labels, _number(member.get("lag_s"))) for labels, member, _primary in every],
     )
+    yield (
+        "mysql_ha_witness_bytes",
+        "gauge",
+        "Size of the files of a witness; of a member's sidecar witness, at the last full check.",
+        [(labels, _number(member.get("witness_bytes"))) for labels, member, _primary in every],
+    )
+    yield (
+        "mysql_ha_witness_limit_bytes",
+        "gauge",
+        "The size at which that witness stops acknowledging.",
+        [(labels, _number(member.get("witness_limit_bytes"))) for labels, member, _primary in every],
+    )
+    yield (
+        "mysql_ha_witness_acknowledging",
+        "gauge",
+        "1 while a witness, or the sidecar witness of a replica, is registered and enabled to acknowledge.",
+        [
+            (labels, float(member.get("acknowledges") is True))
+            for labels, member, primary in every
+            if (member.get("witness") or member.get("sidecar")) and not primary and not member_status.is_out(member)
+        ],
+    )
 
 
 def _replicas(rows: Sequence[severity.Row]) -> Iterator[tuple[Labels, member_status.Fields, member_status.Fields]]:
