@@ -56,6 +56,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"},
+    "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
     # The caller runs the consistency check on the copy: a backup that verifies itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json"},
@@ -146,6 +147,7 @@ MAY_SLEEP = {
     ("plugins/module_utils/backup/repository.py", "_acquire_lock"): "another process to release the repository lock",
     ("plugins/module_utils/backup/full/service.py", "take"): INJECTED,
     ("plugins/module_utils/failover/effects.py", "wait"): "a period in which the primary must send nothing",
+    ("plugins/module_utils/failover/effects.py", "fetch_from"): "a receiver to connect",
     ("plugins/module_utils/failover/effects.py", "connected"): "receivers to connect",
     ("plugins/module_utils/failover/effects.py", "wait_for_clients"): "receivers to finish their handshake",
     ("plugins/module_utils/journal.py", "_lock"): "another run to end",

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The witness service: it listens for clients, and runs the receiver and the retention."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import os
+import socket
+import ssl
+import sys
+import threading
+from typing import Optional, Sequence
+
+from .. import durable_file
+from ..errors import HaError
+from ..server.witness import VERSION_SUFFIX
+from ..service_log import ERROR, INFO, WARNING, log
+from ..service_runner import argument_parser, exit_code, on_stop_signal
+from . import config
+from .accounts import CONTROL, REJOIN, Authenticator
+from .client_session import ClientSession, Locks
+from .core import Witness
+from .retention import Retention
+from .wire import Wire
+
+LOGIN_TIMEOUT = 5.0
+MAX_LOGINS = 64
+"""Connections that have not logged in yet. Another one replaces the oldest, so idle ones cannot block a failover."""
+_ACCESS_DENIED = 1045
+
+
+class Server:
+    """Accepts clients, each in its own thread."""
+
+    def __init__(self, witness: Witness) -> None:
+        """:raises OSError: the port is taken, or the certificate is unreadable."""
+        settings = witness.config
+        self._witness = witness
+        self._locks = Locks()
+        self._authenticator = Authenticator(settings.accounts)
+        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self._context.minimum_version = ssl.TLSVersion.TLSv1_2
+        self._context.load_cert_chain(settings.cert, settings.key)
+        both = not settings.bind_address and socket.has_dualstack_ipv6()
+        family = socket.AF_INET6 if both or ":" in settings.bind_address else socket.AF_INET
+        self._listener = socket.create_server(
+            (settings.bind_address, settings.port), family=family, dualstack_ipv6=both
+        )
+        self._logging_in: dict[int, socket.socket] = {}
+        self._guard = threading.Lock()
+
+    def serve(self) -> None:
+        for number in itertools.count(1):
+            try:
+                connection, address = self._listener.accept()
+                with self._guard:
+                    self._logging_in[number] = connection.dup()
+                    if len(self._logging_in) > MAX_LOGINS:
+                        with contextlib.closing(self._logging_in.pop(min(self._logging_in))) as oldest:
+                            oldest.shutdown(socket.SHUT_RDWR)
+            except OSError:
+                if self._listener.fileno() < 0:
+                    return
+                continue
+            host = str(address[0]).removeprefix("::ffff:")
+            threading.Thread(target=self._serve_client, args=(connection, number, host), daemon=True).start()
+
+    def close(self) -> None:
+        with contextlib.closing(self._listener), contextlib.suppress(OSError):
+            self._listener.shutdown(socket.SHUT_RDWR)
+
+    def _serve_client(self, connection: socket.socket, number: int, host: str) -> None:
+        client = Wire(connection)
+        try:
+            session = self._log_in(client, number, host)
+            if session is not None:
+                session.run()
+        except OSError:
+            pass
+        finally:
+            client.socket.close()
+
+    def _log_in(self, client: Wire, number: int, host: str) -> Optional[ClientSession]:
+        try:
+            client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            client.socket.settimeout(LOGIN_TIMEOUT)
+            # A replica sends GTID tags only to a version that knows them.
+            version = self._witness.orders.version + VERSION_SUFFIX
+            user, password = client.log_in(version, number & 0xFFFFFFFF, self._context)
+            role = self._authenticator.role(user, password) if password else None
+        finally:
+            with self._guard:
+                duplicate = self._logging_in.pop(number, None)
+            if duplicate is not None:
+                duplicate.close()
+        if role is None:
+            log(WARNING, f"access denied for {user[:64]!r} from {host}")
+            client.error(_ACCESS_DENIED, f"Access denied for user {user[:64]!r} on the witness")
+            client.flush()
+            return None
+        client.admit()
+        if role == REJOIN and self._witness.config.server and _is_from_this_host(client.socket):
+            role = CONTROL
+        return ClientSession(self._witness, self._locks, client, role, {"thread": number, "user": user, "host": host})
+
+
+def _is_from_this_host(connection: socket.socket) -> bool:
+    return bool(connection.getpeername()[0] == connection.getsockname()[0])
+
+
+def run(settings: config.Config) -> None:
+    """Serve until SIGTERM.
+
+    :raises HaError: ``witness_damaged``.
+    :raises OSError:
+    """
+    durable_file.make_directory(settings.directory)
+    lock = durable_file.lock_file(os.path.join(settings.directory, "lock"))
+    witness = Witness(settings)
+    server, stopping = Server(witness), threading.Event()
+    on_stop_signal(stopping.set)
+    witness.resume()
+    Retention(witness).start()
+    threading.Thread(target=server.serve, name="listener", daemon=True).start()
+    log(INFO, f"witness {witness.orders.server_uuid} on port {settings.port} has received {witness.tail.view.received}")
+    _notify_ready()
+    stopping.wait()
+    server.close()
+    witness.close()
+    os.close(lock)
+
+
+def _notify_ready() -> None:
+    """Tell systemd that the witness listens."""
+    address = os.environ.get("NOTIFY_SOCKET")
+    if address:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+            notify.sendto(b"READY=1", "\0" + address[1:] if address.startswith("@") else address)
+
+
+def main(arguments: Optional[Sequence[str]] = None) -> int:
+    parser = argument_parser(None, "Acknowledge commits once they are on disk.", config_path=config.PATH, check=True)
+    options = parser.parse_args(arguments)
+    # Commits wait for the receiver, so it must not wait long for another thread.
+    sys.setswitchinterval(0.0005)
+    try:
+        settings = config.load(options.config)
+        if not options.check:
+            run(settings)
+    except HaError as error:
+        log(ERROR, str(error))
+        return exit_code(error, "witness_damaged")
+    except OSError as error:
+        log(ERROR, f"cannot start the witness: {error}")
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

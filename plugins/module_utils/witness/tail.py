@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The transactions that a witness stores: numbered files (``segment.py``), of which only the last one grows.
+
+``received`` grows only in ``sync``, so it never names a transaction that a power loss could remove. One thread writes;
+any thread may read ``view`` and call ``delete_oldest``.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import re
+import threading
+import time
+from typing import Optional, Union
+
+from .. import durable_file
+from ..binlog import events
+from ..errors import HaError
+from ..gtid import EMPTY, GtidSet
+from . import segment
+
+FILE_SIZE = 16 << 20
+"""Bytes after which a new file begins. The last file is verified at each start, so it should be small."""
+INDEX, ARCHIVE = "tail.json", "archive"
+_NAME = re.compile(r"witness\.(\d{6,})")
+
+
+@dataclasses.dataclass(frozen=True)
+class File:
+    """``previous``: all that was received before it. ``size``: the bytes that are synced."""
+
+    number: int
+    previous: GtidSet
+    size: int
+
+    @property
+    def name(self) -> str:
+        return f"witness.{self.number:06d}"
+
+
+@dataclasses.dataclass(frozen=True)
+class View:
+    """The durable state at one moment."""
+
+    files: tuple[File, ...]
+    received: GtidSet
+
+    @property
+    def purged(self) -> GtidSet:
+        """Return the part of ``received`` that only the database servers have."""
+        return self.files[0].previous if self.files else self.received
+
+    @property
+    def size(self) -> int:
+        return sum(file.size for file in self.files)
+
+    def through(self, index: int) -> GtidSet:
+        """Return all that was received up to the end of a file."""
+        return self.files[index + 1].previous if index + 1 < len(self.files) else self.received
+
+
+class Tail:
+    """The files in one directory. All methods raise ``OSError`` if the disk fails or is full."""
+
+    def __init__(self, directory: str, server_id: int, file_size: int = FILE_SIZE) -> None:
+        """Open the files, and remove what a crash left incomplete.
+
+        :raises HaError: ``witness_damaged``.
+        """
+        self.directory = directory
+        self.description = b""
+        self._server_id = server_id
+        self._file_size = file_size
+        self._guard = threading.Lock()
+        self._handle: Optional[int] = None
+        self._number = 0
+        self._complete = 0
+        self._unsynced: list[events.Gtid] = []
+        self.view = self._recover()
+
+    def path(self, file: File) -> str:
+        return os.path.join(self.directory, file.name)
+
+    # --- starting ----------------------------------------------------------------------------------------------------
+
+    def _recover(self) -> View:
+        base, newest = self._read_index()
+        numbers = sorted(int(found[1]) for found in map(_NAME.fullmatch, os.listdir(self.directory)) if found)
+        if newest > max(numbers, default=0) or (numbers and numbers[-1] - numbers[0] >= len(numbers)):
+            raise self._damaged("a file is missing")
+        files = []
+        for number in numbers:
+            with open(self.path(File(number, EMPTY, 0)), "rb") as stream:
+                try:
+                    head = segment.read_head(stream)
+                except HaError as error:
+                    raise self._damaged(f"{stream.name}: {error.message}") from error
+                files.append(File(number, head.previous, os.fstat(stream.fileno()).st_size))
+        if not files:
+            return View((), base)
+        last = files.pop()
+        self._handle = os.open(self.path(last), os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC)
+        # A killed process leaves unsynced data. And after a failed sync, only the disk shows what was written.
+        os.fdatasync(self._handle)
+        os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
+        with open(self.path(last), "rb") as stream:
+            found = list(segment.transactions(stream, head.end, last.size, verify=True))
+        self.description, self._number = head.description, last.number
+        self._complete = found[-1].end if found else head.end
+        os.ftruncate(self._handle, self._complete)
+        durable_file.sync_directory(self.directory)
+        received = last.previous | segment.as_set([each.gtid for each in found])
+        return View((*files, dataclasses.replace(last, size=self._complete)), received)
+
+    def _read_index(self) -> tuple[GtidSet, int]:
+        try:
+            with open(os.path.join(self.directory, INDEX), encoding="utf-8") as stream:
+                index = json.load(stream)
+            return GtidSet.parse(index["base"]), int(index["newest"])
+        except (FileNotFoundError, KeyError, TypeError, ValueError, HaError) as error:
+            raise self._damaged(f"cannot read {INDEX}") from error
+
+    def _damaged(self, why: str) -> HaError:
+        return HaError(
+            "witness_damaged",
+            f"the witness may have lost transactions that it acknowledged: {why}",
+            evidence={"directory": self.directory},
+            next_step=f"Move {self.directory} away, and run the playbook lossless.mysql_ha.site with the primary up.",
+        )
+
+    # --- writing -----------------------------------------------------------------------------------------------------
+
+    def describe(self, event: bytes) -> None:
+        """Begin a new file, unless the last one has the format that this Format_description event describes."""
+        described = segment.description(event, self._server_id)
+        if self._handle is None or described != self.description:
+            self.sync()
+            self._begin_file(described)
+
+    def write(self, data: Union[bytearray, memoryview]) -> None:
+        done = os.write(self._open_handle, data)
+        while done < len(data):
+            done += os.write(self._open_handle, data[done:])
+
+    def completed(self, gtid: events.Gtid, length: int) -> None:
+        """Note that the next ``length`` bytes are this transaction. They must be written before the next ``sync``."""
+        self._unsynced.append(gtid)
+        self._complete += length
+
+    def sync(self) -> None:
+        """Make the complete transactions durable, with one system call for all of them."""
+        if not self._unsynced:
+            return
+        os.fdatasync(self._open_handle)
+        added, self._unsynced = segment.as_set(self._unsynced), []
+        with self._guard:
+            *older, last = self.view.files
+            self.view = View((*older, File(last.number, last.previous, self._complete)), self.view.received | added)
+
+    @property
+    def file_is_full(self) -> bool:
+        return self._complete >= self._file_size
+
+    def rotate(self) -> None:
+        """Begin a new file if the last one is full. Call it between two transactions."""
+        if self.file_is_full:
+            self.sync()
+            self._begin_file(self.description)
+
+    def discard_unsynced(self) -> None:
+        """Remove all that was written since the last successful ``sync``. None of it was acknowledged."""
+        self._unsynced = []
+        if self._handle is not None:
+            self._complete = self.view.files[-1].size
+            os.ftruncate(self._handle, self._complete)
+
+    @property
+    def _open_handle(self) -> int:
+        if self._handle is None:
+            raise HaError("stream_damaged", "the source sent a transaction before a Format_description event")
+        return self._handle
+
+    def _begin_file(self, described: bytes) -> None:
+        head = segment.head_bytes(described, self.view.received, self._server_id)
+        file, temporary = File(self._number + 1, self.view.received, len(head)), os.path.join(self.directory, "new")
+        handle = durable_file.open_file(temporary, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_TRUNC)
+        try:
+            with open(handle, "wb", closefd=False) as stream:
+                stream.write(head)
+            os.fdatasync(handle)
+            os.rename(temporary, self.path(file))
+            durable_file.sync_directory(self.directory)
+        except OSError:
+            os.close(handle)
+            with contextlib.suppress(OSError):
+                os.unlink(self.path(file))
+            raise
+        self.close()
+        self._handle, self._number, self._complete, self.description = handle, file.number, file.size, described
+        with self._guard:
+            self.view = View((*self.view.files, file), self.view.received)
+        write_index(self.directory, EMPTY, file.number)
+
+    def close(self) -> None:
+        handle, self._handle = self._handle, None
+        if handle is not None:
+            os.close(handle)
+
+    # --- deleting ----------------------------------------------------------------------------------------------------
+
+    def delete_oldest(self, elsewhere: GtidSet) -> bool:
+        """Delete the oldest file if all its transactions are in ``elsewhere``, and return whether it did."""
+        with self._guard:
+            view = self.view
+            if len(view.files) < 2 or not view.through(0) - view.purged <= elsewhere:
+                return False
+            os.unlink(self.path(view.files[0]))
+            self.view = View(view.files[1:], view.received)
+        durable_file.sync_directory(self.directory)
+        return True
+
+    def restart_from(self, base: GtidSet, errant: GtidSet = EMPTY) -> str:
+        """Remove all files, and continue as if ``base`` had been received and deleted. The writer must be stopped.
+
+        :param errant: the files with any of these transactions are archived.
+        :returns: the archive's directory, or an empty string.
+        """
+        with self._guard:
+            view = self.view
+            archive = os.path.join(self.directory, ARCHIVE, time.strftime("%Y%m%dT%H%M%SZ", time.gmtime()))
+            kept = [file for index, file in enumerate(view.files) if (view.through(index) - file.previous) & errant]
+            if kept:
+                durable_file.make_directory(archive)
+                for file in kept:
+                    with contextlib.suppress(FileExistsError):
+                        os.link(self.path(file), os.path.join(archive, file.name))
+                durable_file.sync_directory(archive)
+            write_index(self.directory, base, 0)
+            self.close()
+            try:
+                while self.view.files:
+                    os.unlink(self.path(self.view.files[0]))
+                    self.view = View(self.view.files[1:], view.received)
+            finally:
+                durable_file.sync_directory(self.directory)
+            self.view, self._complete = View((), base), 0
+        return archive if kept else ""
+
+
+def write_index(directory: str, base: GtidSet, newest: int) -> None:
+    """Record what counts as received while there is no file, and the number of the last file, which must not vanish."""
+    text = json.dumps({"base": str(base), "newest": newest})
+    durable_file.replace(os.path.join(directory, INDEX), text + "\n").close()

@@ -1,0 +1,174 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two real servers and a real witness, which runs on this machine at the gateway address of their network."""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness as client
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import accounts, service
+from waiting import eventually
+
+SERVER_ID = scratch.LARGEST
+TABLE = ("CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY, body LONGBLOB)")
+SUMMARY = "SELECT id, CRC32(body) AS body FROM app.t ORDER BY id"
+
+
+class Witness:
+    def __init__(self, cluster, place, max_size):
+        self.cluster, self.directory, self._config, self._process = (
+            cluster,
+            place / "data",
+            place / "witness.json",
+            None,
+        )
+        address = str(ipaddress.ip_address(cluster.farm.address(0)) - 9)
+        self.member = Member("w", address, client.DEFAULT_PORT, client.DEFAULT_PORT, "z3", "one", witness=True)
+        files = {name: place / name for name in ("cert", "key", "accounts")}
+        for name, content in zip(("cert", "key"), cluster.farm._authority.sign("w", address, 3600), strict=True):
+            files[name].write_bytes(content)
+        wanted = [
+            {"role": accounts.CONTROL, "user": scratch.ADMIN, "password": scratch.ADMIN_PASSWORD},
+            {
+                "role": accounts.REPLICATION,
+                "user": scratch.REPLICATION_PREFIX,
+                "password": scratch.REPLICATION_PASSWORD,
+            },
+        ]
+        files["accounts"].write_text(json.dumps(accounts.updated([], wanted, keep_old=False)))
+        config = {"server_id": SERVER_ID, "max_size": max_size, "bind_address": address, "ca": cluster.login.ca}
+        config |= {"user": scratch.ADMIN, "password": scratch.ADMIN_PASSWORD, "directory": self.directory, **files}
+        self._config.touch(0o600)
+        self._config.write_text(json.dumps(config, default=str))
+
+    def state(self):
+        with contextlib.suppress(HaError):
+            session = Session.connect("w", self.member.host, self.member.port, self.cluster.login, within=10)
+            with contextlib.closing(session):
+                return client.read_state(session, within=10)
+        return None
+
+    def start(self):
+        command = [sys.executable, "-m", service.__name__, "--config", self._config]
+        self._process = subprocess.Popen(command, env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
+        eventually(self.state, what="the witness")
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait()
+
+
+def purge(server):
+    server.sql(f"PURGE BINARY LOGS TO '{server.sql('SHOW BINARY LOGS')[-1]['Log_name']}'")
+    return server.value("@@GLOBAL.gtid_purged")
+
+
+@pytest.fixture
+def witnessed(lossless, tmp_path):
+    """Return a factory for ``(cluster, failover, witness)``, with s1 as the primary."""
+    with contextlib.ExitStack() as stack:
+
+        def make(max_size=1 << 30):
+            cluster, failover = lossless(2)
+            # As in Percona-Lab/percona-binlog-server#118, the source no longer has its first transactions.
+            cluster.servers[1].catches_up(cluster.servers[0])
+            cluster.servers[0].sql("FLUSH BINARY LOGS")
+            eventually(lambda: purge(cluster.servers[0]))
+            witness = Witness(cluster, tmp_path, max_size)
+            stack.callback(witness.kill)
+            witness.start()
+            cluster.converge(members=(*cluster.members(), witness.member))
+            cluster.servers[0].sql(*TABLE)
+            cluster.servers[1].catches_up(cluster.servers[0])
+            return cluster, failover, witness
+
+        yield make
+
+
+def executed(server):
+    return GtidSet.parse(server.value("@@GLOBAL.gtid_executed"))
+
+
+@pytest.mark.parametrize(
+    "compression",
+    [
+        pytest.param("DO 0", id="none", marks=pytest.mark.long),
+        pytest.param("SET GLOBAL replica_compressed_protocol = ON", id="zlib"),
+        pytest.param(
+            "CHANGE REPLICATION SOURCE TO SOURCE_COMPRESSION_ALGORITHMS = 'zstd'", id="zstd", marks=pytest.mark.long
+        ),
+    ],
+)
+def test_transactions_that_only_the_witness_has_reach_the_new_primary(witnessed, compression):
+    cluster, failover, witness = witnessed()
+    s1, s2 = cluster.servers
+    s2.sql("STOP REPLICA IO_THREAD", compression)
+    s1.sql("INSERT INTO app.t VALUES (1, 'small')", "ALTER TABLE app.t ADD COLUMN more INT")
+    # One event that is larger than a packet, and than a file of the witness.
+    s1.sql(
+        "SET binlog_transaction_compression = OFF", "INSERT INTO app.t VALUES (2, REPEAT(RANDOM_BYTES(1024), 20000), 2)"
+    )
+    if cluster.farm._version() >= (8, 3):
+        s1.sql("SET gtid_next = 'AUTOMATIC:tagged'", "INSERT INTO app.t VALUES (3, 'tagged', 3)")
+    rows, acknowledged = s1.sql(SUMMARY), executed(s1)
+    witness.kill()
+    witness.start()
+    eventually(lambda: executed(s1) <= witness.state().received and witness.state().receiver.state == ON)
+    s1.kill()
+    assert not s2.sql(SUMMARY)
+
+    done = failover(mode="emergency")
+    assert (done.get("zero_loss"), done.get("new_primary")) == ("proven", "s2"), done
+    assert sorted(done["proof"]["frozen"]) == ["s2", "w"]
+    assert acknowledged <= executed(s2) and s2.sql(SUMMARY) == rows
+    s2.sql("INSERT INTO app.t VALUES (4, 'acknowledged by the witness alone', 4)")
+    assert executed(s2) <= witness.state().received
+
+
+@pytest.mark.long
+def test_catch_up_with_any_binlog_format_outlasts_the_replica_net_timeout(witnessed):
+    """As asked in google/mysql-ripple#11. A source without heartbeats makes a replica reconnect: wal-g/wal-g#2576."""
+    cluster, failover, _witness = witnessed()
+    s1, s2 = cluster.servers
+    s2.sql("STOP REPLICA IO_THREAD")
+    s1.sql("SET binlog_format = STATEMENT", "INSERT INTO app.t VALUES (1, SLEEP(6))", "FLUSH BINARY LOGS")
+    s1.sql("SET binlog_row_image = MINIMAL", "UPDATE app.t SET body = 'changed'")
+    s1.sql("XA START 'x'", "INSERT INTO app.t VALUES (2, 'xa')", "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'")
+    rows = s1.sql(SUMMARY)
+    s1.kill()
+    done = failover(mode="emergency")
+    assert (done.get("zero_loss"), s2.sql(SUMMARY)) == ("proven", rows), done
+
+
+def test_failover_is_refused_while_the_witness_is_down(witnessed):
+    cluster, failover, witness = witnessed()
+    witness.kill()
+    cluster.servers[0].kill()
+    refused = failover(mode="emergency")
+    assert refused["failed"] and " w" in refused["msg"] + refused["next_step"], refused
+    assert cluster.servers[1].variable("super_read_only") == "ON"
+
+
+@pytest.mark.long
+def test_full_witness_stops_acknowledging_until_the_replica_has_caught_up(witnessed):
+    cluster, _failover, witness = witnessed(max_size=1 << 20)
+    s1, s2 = cluster.servers
+    s2.sql("STOP REPLICA SQL_THREAD")
+    insert = "INSERT INTO app.t VALUES ({}, REPEAT(RANDOM_BYTES(1024), 200))"
+    s1.sql("SET binlog_transaction_compression = OFF", *(insert.format(number) for number in range(20)))
+    eventually(lambda: "witness_max_size" in witness.state().receiver.error)
+    eventually(lambda: witness.state().witness.waits_for == ("s2",))
+    assert witness.state().witness.size < 1.3 * (1 << 20)
+    s2.sql("START REPLICA SQL_THREAD")
+    eventually(lambda: executed(s1) <= witness.state().received, 60)
