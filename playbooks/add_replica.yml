@@ -59,6 +59,17 @@
       ansible.builtin.set_fact:
         seed_server: {unit: "{{ __server_unit }}", datadir: "{{ __server_datadir }}"}
 
+- name: Deploy the sidecar witness of the new server, where the inventory has sidecars
+  hosts: >-
+    {{ query('lossless.mysql_ha.hosts', 'database', skippable=true, topology='semi_sync')
+       | intersect(lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Deploy the witness of this host
+      ansible.builtin.import_tasks: tasks/witness.yml
+
 - name: Create the new server's replication account on the existing servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | difference(lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}"
   gather_facts: true

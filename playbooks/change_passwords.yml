@@ -83,3 +83,14 @@
         tasks_from: accounts_only
       vars:
         server_discard_old_passwords: true
+
+- name: Discard the old passwords on the witnesses
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true, topology='semi_sync') }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    witness_discard_old_passwords: true
+  tasks:
+    - name: Update the witness of this host
+      ansible.builtin.import_tasks: tasks/witness.yml

@@ -35,6 +35,15 @@
     - role: lossless.mysql_ha.innodb_cluster
       innodb_cluster_state: absent
 
+- name: Deploy the witnesses, where the inventory has any
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true) }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Deploy the witness of this host
+      ansible.builtin.import_tasks: tasks/witness.yml
+
 - name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false

@@ -92,6 +92,21 @@
     - name: Install the CA certificate and PyMySQL
       ansible.builtin.include_tasks: tasks/prepare_clients.yml
 
+- name: Deploy the witnesses, where the inventory has any
+  hosts: >-
+    {{ [] if ansible_check_mode or not restore_opens | default(true)
+       else query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true, topology='semi_sync') }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Leave out a witness host that is lost
+      ansible.builtin.include_tasks: tasks/find_unreachable.yml
+
+    - name: Deploy the witness of this host
+      ansible.builtin.import_tasks: tasks/witness.yml
+      when: inventory_hostname not in groups.lossless_unreachable | default([])
+
 - name: Open the restored cluster
   hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false

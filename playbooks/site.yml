@@ -9,7 +9,7 @@
 - name: Find the hosts that are reachable
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'database', 'control', skippable=true)
-    + query('lossless.mysql_ha.hosts', 'application', 'manager', 'haproxy', optional=true, stand_in=false, skippable=true) }}
+    + query('lossless.mysql_ha.hosts', 'application', 'manager', 'haproxy', 'witness', optional=true, stand_in=false, skippable=true) }}
   gather_facts: false
   any_errors_fatal: true
   tasks:
@@ -75,6 +75,19 @@
     - name: Install the CA certificate and PyMySQL
       ansible.builtin.import_tasks: tasks/prepare_clients.yml
 
+- name: Deploy the witnesses, where the inventory has any
+  hosts: >-
+    {{ query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true, skippable=true, reachable=true, topology='semi_sync') }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Skip what check mode cannot predict
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
+  tasks:
+    - name: Deploy the witness of this host
+      ansible.builtin.import_tasks: tasks/witness.yml
+
 - name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true, topology='semi_sync') }}"
   gather_facts: false
@@ -116,6 +129,14 @@
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
       when: __server_accounts_made.pending | default(false)
+
+    - name: Remove a sidecar witness that is no longer used
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.witness
+        tasks_from: remove
+      when:
+        - __server_host.paths['/etc/lossless-mysql-ha/witness/witness.json'].exists | default(false)
+        - lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') != 'witness'
 
 - name: Deploy the keepers, which hold the lease, the write port and the VIPs
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true, topology='semi_sync') }}"

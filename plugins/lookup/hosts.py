@@ -11,9 +11,10 @@ version_added: 0.1.0
 short_description: Return the inventory hosts that have a given function in the cluster
 description:
   - Returns the names of the hosts that have a given function in the cluster, for the C(hosts) keyword of a play.
-  - The default groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager), C(mysql_backup) and
-    C(mysql_haproxy). Override them with C(mysql_ha_hosts), C(mysql_ha_control_hosts), C(mysql_ha_app_hosts),
-    C(mysql_ha_manager_hosts), C(mysql_ha_backup_hosts) and C(mysql_ha_haproxy_hosts), with C(-e) or in the inventory.
+  - The default groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager), C(mysql_backup),
+    C(mysql_haproxy) and C(mysql_witness). Override them with C(mysql_ha_hosts), C(mysql_ha_control_hosts),
+    C(mysql_ha_app_hosts), C(mysql_ha_manager_hosts), C(mysql_ha_backup_hosts), C(mysql_ha_haproxy_hosts) and
+    C(mysql_ha_witness_hosts), with C(-e) or in the inventory.
   - Ansible loads the inventory variables with the first play. A playbook whose groups are named in the inventory must
     therefore begin with a play for all hosts, which may have no tasks.
   - These variables must be the same on all hosts. With more than 500 hosts, they are read from only one host for each
@@ -21,7 +22,8 @@ description:
   - Fails if no host matches, so that a playbook that did nothing does not appear to have succeeded.
 options:
   _terms:
-    description: The functions, V(database), V(control), V(application), V(manager), V(backup) or V(haproxy).
+    description: The functions, V(database), V(control), V(application), V(manager), V(backup), V(haproxy) or
+      V(witness).
     type: list
     elements: str
     required: true
@@ -89,6 +91,7 @@ GROUP_VARIABLES = {
     "manager": "mysql_ha_manager_hosts",
     "backup": "mysql_ha_backup_hosts",
     "haproxy": "mysql_ha_haproxy_hosts",
+    "witness": "mysql_ha_witness_hosts",
 }
 SAMPLE_ABOVE = 500
 _IS_GROUP = "mysql_ha_innodb_cluster"
@@ -119,7 +122,7 @@ class LookupModule(LookupBase):
         for part in terms:
             variable = GROUP_VARIABLES[part]
             pattern = self._configured_pattern(variable, variables, sampled_hosts)
-            optional = self.get_option("optional") and not (pattern and part in ("manager", "haproxy"))
+            optional = self.get_option("optional") and not (pattern and part in ("manager", "haproxy", "witness"))
             unnamed = not pattern and not variables["groups"].get(VARIABLES[variable].default)
             if part == "manager" and unnamed and self.get_option("stand_in"):
                 variable = GROUP_VARIABLES["control"]

@@ -80,7 +80,10 @@ class LookupModule(LookupBase):
             {
                 **common,
                 "cluster": cluster,
-                "servers": self._lookup("members").run([], variables),
+                "servers": [
+                    *self._lookup("members").run([], variables),
+                    *(dict(each, witness=True) for each in self._lookup("members").run([], variables, witnesses=True)),
+                ],
                 "survive": value("mysql_ha_survive"),
                 "innodb_cluster": value("mysql_ha_innodb_cluster"),
                 "managers": _locations(acting, variables),

@@ -18,6 +18,12 @@ options:
     description: The names of the hosts. The default is the hosts that C(mysql_ha_hosts) matches.
     type: list
     elements: str
+  witnesses:
+    description:
+      - Return the witnesses on their own hosts (C(mysql_ha_witness_hosts)) instead of the database servers, in the
+        format of the option C(witnesses) of M(lossless.mysql_ha.mysql_replication).
+    type: bool
+    default: false
 """
 
 EXAMPLES = r"""
@@ -36,9 +42,10 @@ _raw:
 from typing import Any
 
 from ansible.errors import AnsibleLookupError
+from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.inventory import inventory, member, names, with_defaults
+from ..plugin_utils.inventory import inventory, member, names, with_defaults, witness
 from ..plugin_utils.variables import task_value
 
 
@@ -48,6 +55,10 @@ class LookupModule(LookupBase):
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[dict[str, Any]]:
         """Return one member for each database host."""
         self.set_options(var_options=variables, direct=kwargs)
+        if self.get_option("witnesses"):
+            lookup = lookup_loader.get("lossless.mysql_ha.hosts", loader=self._loader, templar=self._templar)
+            found = lookup.run(["witness"], variables, optional=True, skippable=True)
+            return [witness(host, variables["hostvars"][host]) for host in found]
         hosts = self.get_option("hosts")
         if hosts is None:
             given = task_value("mysql_ha_members", variables, self._templar)

@@ -48,6 +48,13 @@ def member(name: str, host_vars: Variables) -> dict[str, Any]:
     return {"name": name, **options, **optional, "host": options["host"] or name}
 
 
+def witness(name: str, host_vars: Variables) -> dict[str, Any]:
+    """Return a witness host in the format of the option ``witnesses``."""
+    options = {option: host_value(_MEMBER[option], host_vars, name) for option in ("host", "zone", "city")}
+    port = host_value("mysql_ha_witness_port", host_vars, name)
+    return {"name": name, **options, "host": options["host"] or name, "port": port}
+
+
 def with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
     """Return an entry of ``mysql_ha_members`` completed with a host's defaults."""
     return {**member("", {"mysql_ha_replication_delay": given.get("replication_delay")}), **given}

@@ -133,7 +133,10 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_tls_names": Variable(values.names(values.address), []),
     # safety
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
-    "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory"), "disk"),
+    "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory", "witness"), "disk"),
+    "mysql_ha_witness_hosts": Variable(values.joined, "mysql_witness"),
+    "mysql_ha_witness_port": Variable(values.number(1024, 65535), 3316),
+    "mysql_ha_witness_max_size": Variable(values.number(1), 10240),
     "mysql_ha_survive": Variable(values.names(values.one_of("host", "zone", "city")), ["host"]),
     "mysql_ha_round_trips": Variable(_ROUND_TRIPS, []),
     "mysql_ha_first_primary": Variable(values.text),

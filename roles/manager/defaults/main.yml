@@ -6,7 +6,9 @@
 # The inventory's cluster. For several clusters, give a list; keys that an entry omits default to the values below.
 manager_clusters:
   - name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
-    members: "{{ query('lossless.mysql_ha.members') }}"
+    members: >-
+      {{ query('lossless.mysql_ha.members')
+         + query('lossless.mysql_ha.members', witnesses=true) | map('combine', {'witness': true}) | list }}
     acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
     lower_k: >-
       {{ 'to_remaining' if lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') == 'to_remaining'

@@ -11,6 +11,8 @@ replication_connect_timeout: 2.0
 replication_primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_first_primary') }}"
 replication_acknowledgements: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count') }}"
 replication_acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
+replication_witness_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port') }}"
+replication_witnesses: "{{ query('lossless.mysql_ha.members', witnesses=true) }}"
 replication_survive: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_survive') }}"
 replication_expendable: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_expendable') }}"
 

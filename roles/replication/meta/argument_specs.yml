@@ -96,11 +96,21 @@ argument_specs:
       replication_acknowledgement:
         description:
           - The durability of an acknowledgement. V(disk) also survives a power failure of the replica; V(memory) is
-            faster.
+            faster. With V(witness), a sidecar witness acknowledges on disk in place of each replica.
         type: str
         choices:
           - disk
           - memory
+          - witness
+      replication_witness_port:
+        description:
+          - The port of the sidecar witnesses.
+        type: int
+      replication_witnesses:
+        description:
+          - The witnesses on their own hosts, in the format of the option C(witnesses) of C(mysql_replication).
+        type: list
+        elements: dict
       replication_survive:
         description:
           - The failure domains whose loss must not lose data. Refused if O(replication_acknowledgements) is too small
@@ -261,11 +271,21 @@ argument_specs:
       replication_acknowledgement:
         description:
           - The durability of an acknowledgement. V(disk) also survives a power failure of the replica; V(memory) is
-            faster.
+            faster. With V(witness), a sidecar witness acknowledges on disk in place of each replica.
         type: str
         choices:
           - disk
           - memory
+          - witness
+      replication_witness_port:
+        description:
+          - The port of the sidecar witnesses.
+        type: int
+      replication_witnesses:
+        description:
+          - The witnesses on their own hosts, in the format of the option C(witnesses) of C(mysql_replication).
+        type: list
+        elements: dict
       replication_survive:
         description:
           - The failure domains whose loss must not lose data. Refused if O(replication_acknowledgements) is too small

@@ -18,6 +18,8 @@
     primary: "{{ replication_primary }}"
     acknowledgements: "{{ replication_acknowledgements }}"
     acknowledgement: "{{ replication_acknowledgement }}"
+    witness_port: "{{ replication_witness_port }}"
+    witnesses: "{{ lookup('lossless.mysql_ha.value', 'replication_witnesses') }}"
     survive: "{{ lookup('lossless.mysql_ha.value', 'replication_survive') }}"
     expendable: "{{ lookup('lossless.mysql_ha.value', 'replication_expendable') }}"
     replication_user_prefix: "{{ replication_user_prefix }}"

@@ -181,6 +181,7 @@ argument_specs:
         choices:
           - disk
           - memory
+          - witness
       server_wait_for_replica_count:
         description:
           - The number of required acknowledgements (k) in the option file. The role C(replication) sets the effective

@@ -5,7 +5,8 @@
     packages: "{{ __server_wanted_packages }}"
     library: "{{ __server_library }}"
     paths: >-
-      {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile, server_socket] }}
+      {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile, server_socket,
+                                 __server_sidecar_config] }}
     units: ["{{ __server_unit }}"]
     commands:
       admin_address: [getent, ahosts, "{{ server_admin_address }}"]

@@ -64,7 +64,7 @@
       The server_id values are {{ __server_ids }}; each must be unique and between 1 and 4294967295. They are derived
       from the hosts' IPv4 addresses. If a host has no IPv4 address in mysql_ha_address or ansible_host, or two hosts
       share one, set mysql_ha_server_id on the host.
-  when: not 1 <= server_id | int <= 4294967295 or __server_ids.values() | unique | length < __server_host_names | unique | length
+  when: not 1 <= server_id | int <= 4294967295 or __server_ids.values() | unique | length < __server_ids | length
 
 - name: Preflight | Check that server_settings is a mapping
   ansible.builtin.assert:

@@ -42,6 +42,7 @@ __server_ca_is_down: "{{ server_tls_ca_host in groups.lossless_unreachable | def
 __server_ca_known: >-
   {{ __server_host_names | select('in', groups.all) | map('extract', hostvars) | selectattr('__server_ca_pem.content', 'defined')
      | map(attribute='__server_ca_pem.content') | first | default('') }}
+__server_sidecar_config: /etc/lossless-mysql-ha/witness/witness.json
 __server_rejoin_config: /etc/lossless-mysql-ha/rejoin.json
 __server_rejoin_unit: lossless-mysql-ha-rejoin
 # mysqld drops an extension: with mysql-bin.log the index is mysql-bin.index.
@@ -88,7 +89,7 @@ __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' 
 # Maps host to server_id. Derived from the IPv4 address, so that it is stable when the inventory changes.
 __server_ids: >-
   {%- set found = {} -%}
-  {%- for host in __server_host_names -%}
+  {%- for host in __server_host_names + query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true) -%}
   {%- set address = lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=host) -%}
   {%- set derived = namespace(value=0) -%}
   {%- if address is match('^[0-9]+[.][0-9]+[.][0-9]+[.][0-9]+$') -%}

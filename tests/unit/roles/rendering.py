@@ -21,7 +21,7 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 
 CHECKOUT = Path(__file__).resolve().parents[3]
-ROLES = ("server", "replication", "vip", "manager", "consistency", "backup", "drill", "haproxy")
+ROLES = ("server", "replication", "vip", "manager", "consistency", "backup", "drill", "haproxy", "witness")
 PLAYBOOKS = "playbooks"
 NAME = "lossless.mysql_ha"
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
@@ -379,7 +380,7 @@ def test_server_id_is_derived_from_the_address_and_stable() -> None:
         "c": {"ansible_host": "10.213.0.13", "mysql_ha_server_id": 7},
         "d": {"ansible_host": "db-d.example"},
     }
-    found = variable("server", "__server_ids", server_hosts=list(hostvars), hostvars=hostvars)
+    found = variable("server", "__server_ids", server_hosts=list(hostvars), hostvars=defaultdict(dict, hostvars))
     assert found == {"a": 181731339, "b": 181731340, "c": 7, "d": 0}
 
 

@@ -53,6 +53,9 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_tls_names": ["ledger-db.example.com", "ledger"],
     "mysql_ha_wait_for_replica_count": 2,
     "mysql_ha_acknowledgement": "memory",
+    "mysql_ha_witness_hosts": "control1",
+    "mysql_ha_witness_port": 3317,
+    "mysql_ha_witness_max_size": 512,
     "mysql_ha_survive": ["host", "zone"],
     "mysql_ha_round_trips": [{"between": ["Oslo", "New York"], "rtt": 90.5}],
     "mysql_ha_first_primary": "db2",
@@ -460,7 +463,10 @@ UNCLEAR: list[tuple[dict[str, Any], list[str]]] = [
         {"server_max_connections": None},
         ["server_max_connections is empty. Set a value, or remove the variable to use its default."],
     ),
-    ({"server_acknowledgement": "dsk"}, ["server_acknowledgement of db1 is 'dsk'; it must be disk or memory."]),
+    (
+        {"server_acknowledgement": "dsk"},
+        ["server_acknowledgement of db1 is 'dsk'; it must be disk, memory or witness."],
+    ),
     # Also for later roles: by the time they run, this one has made changes.
     ({"replication_survive": "hots", "vip_tick": ""}, ["replication_survive of db1 is 'hots'", "vip_tick is empty."]),
     ({"vip_addresses": "{{ only_there }}"}, []),

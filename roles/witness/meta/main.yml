@@ -1,0 +1,20 @@
+---
+galaxy_info:
+  author: lossless.mysql_ha maintainers
+  description: Runs a witness, which acknowledges commits once they are on its disk, and has no database
+  license: GPL-3.0-or-later
+  min_ansible_version: "2.19"
+  platforms:
+    - name: Debian
+      versions:
+        - all
+    - name: Ubuntu
+      versions:
+        - jammy
+        - noble
+    - name: EL
+      versions:
+        - "8"
+        - "9"
+        - "10"
+dependencies: []
