@@ -47,10 +47,11 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 
 # These convert the lab to an InnoDB Cluster and do not convert it back.
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_month multi_primary_conflict router_restart
+WITNESS_DRILLS := witness_only_has_it witness_lost witness_torn
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities $(GROUP_DRILLS) $(ROUTED_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # These need a manager, as the playbook drills do.
-MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS)
+MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
 MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
@@ -67,7 +68,7 @@ PLAYBOOK := $(VENV)/ansible-playbook
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
@@ -130,6 +131,9 @@ drills-ansible: lab-up ## run every drill of the failover_drill playbook, includ
 deployed: lab-up
 	@$(LAB) exec db1 -- test ! -e /etc/lossless-mysql-ha/group.json || $(PLAYBOOK) lossless.mysql_ha.dissolve_cluster
 	@$(LAB) exec db1 -- test -e /etc/lossless-mysql-ha/keeper.json >/dev/null 2>&1 || $(PLAYBOOK) lossless.mysql_ha.site
+ifeq ($(LAB_ACKNOWLEDGEMENT),witness)
+	@$(LAB) exec db1 -- test -e /etc/lossless-mysql-ha/witness/witness.json || $(PLAYBOOK) lossless.mysql_ha.site
+endif
 ifneq ($(HAS_HAPROXY),)
 	@{ $(LAB) exec app1 -- systemctl is-active lossless-mysql-ha-haproxy@lab \
 	  && $(LAB) exec db$(or $(LAB_DB_HOSTS),1) -- nft list table inet lossless_mysql_ha; } >/dev/null 2>&1 \

@@ -32,6 +32,7 @@ from benchmarks import (
     rewind,
     session,
     topology_info,
+    witness,
     write_port_cost,
 )
 from benchmarks.result import Result
@@ -101,6 +102,12 @@ BENCHMARKS: Mapping[str, Entry] = {
     ),
     price_of_safety.NAME: Entry(
         price_of_safety.run, "throughput and latency: async, acknowledged in memory, on disk", pauses_manager=True
+    ),
+    witness.NAME: Entry(
+        witness.run,
+        "sidecar witnesses versus the other modes: throughput, failover time, memory",
+        5,
+        pauses_manager=True,
     ),
 }
 RUNS, QUICK_RUNS = 20, 3

@@ -39,7 +39,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
     rng = random.Random(1)
 
     def once() -> str:
-        samples.append(_sample(cluster, rng.uniform(0, MAX_DETECTION_DELAY), phases, unproven))
+        samples.append(sample(cluster, rng.uniform(0, MAX_DETECTION_DELAY), phases, unproven))
         return f"{samples[-1]:.3f} s ({phases.last()})"
 
     conditions, notes = repeat(cluster, NAME, runs, once)
@@ -48,7 +48,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
     return [Result(NAME, series, conditions, version, TARGET, phases.series(), notes + unproven, started_at)]
 
 
-def _sample(cluster: Cluster, detection_delay: float, phases: Phases, unproven: list[str]) -> float:
+def sample(cluster: Cluster, detection_delay: float, phases: Phases, unproven: list[str]) -> float:
     old = cluster.primary()
     with Writer(cluster.access) as writer:
         writer.wait(old.server_uuid, MIN_COMMITS_BEFORE, 60)

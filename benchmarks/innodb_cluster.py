@@ -13,7 +13,7 @@ import functools
 import random
 import statistics
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.settings import DEFAULTS
@@ -46,16 +46,16 @@ Samples = dict[int, list[tuple[float, Condition]]]
 def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
     version = cluster.primary().version
     commits: dict[str, Samples] = {"semi_sync": {}, "group": {}}
-    _commit(cluster.access, cluster.primary().name, runs, commits["semi_sync"])
+    commit_rates(cluster.access, cluster.primary().name, runs, commits["semi_sync"])
     group = InnoDBCluster.open()
     try:
-        _commit(group.access, group.primary()[0], 2 * runs, commits["group"])
+        commit_rates(group.access, group.primary()[0], 2 * runs, commits["group"])
         yield from _router(group, runs, version)
         yield from _outages(group, runs, version)
     finally:
         group.repair()
         innodb_cluster.dissolve()
-    _commit(cluster.access, cluster.primary().name, runs, commits["semi_sync"])
+    commit_rates(cluster.access, cluster.primary().name, runs, commits["semi_sync"])
     for kind, by_clients in commits.items():
         for count, samples in by_clients.items():
             values, conditions = zip(*samples, strict=True)
@@ -66,12 +66,12 @@ def _address(access: Access, name: str) -> tuple[str, int]:
     return next((each.host, each.replication_port) for each in access.members if each.name == name)
 
 
-def _commit(access: Access, primary: str, runs: int, into: Samples) -> None:
+def commit_rates(access: Access, primary: str, runs: int, into: Samples, counts: Sequence[int] = CLIENTS) -> None:
     address = _address(access, primary)
     with contextlib.closing(Session.connect(primary, *address, access.writer, within=30)) as session:
         for statement in CREATE:
             session.execute(statement, within=30)
-    for count in CLIENTS:
+    for count in counts:
         with Clients(*address, access.writer, count) as clients:
             clients.insert(SECONDS)
             for _run in range(runs):

@@ -80,7 +80,7 @@ def _bare(cluster: Cluster, megabytes: int) -> float:
     others = [each.name for each in cluster.access.members if each.name != primary]
     with manager.manager_paused(cluster), switched(cluster, primary, others) as switch:
         switch.to(ASYNC)
-        began, ended = _transaction(cluster, primary, member.host, megabytes)
+        began, ended = write_transaction(cluster, primary, member.host, megabytes)
     return ended - began
 
 
@@ -89,7 +89,7 @@ def _with_semi_sync(cluster: Cluster, megabytes: int) -> tuple[float, float]:
     primary = cluster.primary()
     with Writer(cluster.access, load=SMALL) as writer:
         writer.wait(primary.server_uuid, MIN_COMMITS_BEFORE, 60)
-        began, ended = _transaction(cluster, primary.name, cluster.access.address, megabytes)
+        began, ended = write_transaction(cluster, primary.name, cluster.access.address, megabytes)
         small = writer.wait(primary.server_uuid, MIN_COMMITS_AFTER, 60, after=ended)
     lines = [json.loads(line) for line in writer.program.lines_file.read_text().splitlines()]
     finding = judge.no_session_ended(lines, began, ended)
@@ -107,7 +107,7 @@ def longest_gap(acknowledged: Sequence[Mapping[str, Any]], since: float, until: 
     return max(later - earlier for earlier, later in itertools.pairwise(moments) if later > since and earlier < until)
 
 
-def _transaction(cluster: Cluster, primary: str, address: str, megabytes: int) -> tuple[float, float]:
+def write_transaction(cluster: Cluster, primary: str, address: str, megabytes: int) -> tuple[float, float]:
     """Run the large transaction and drop its table. Return its start and acknowledgement times (epoch seconds).
 
     :raises HarnessError: it was not acknowledged.

@@ -34,6 +34,7 @@ from drills.steps import MANAGER, PROCEDURE
 from drills.two_phase import mutants
 from drills.two_phase import run as two_phase
 from drills.unattended import run as unattended
+from drills.witness import run as witness
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import Hosts
@@ -151,6 +152,18 @@ def parser() -> argparse.ArgumentParser:
     read_replicas_parser.add_argument(
         "--mutant", choices=list(read_replicas.MUTANTS), default="", help="inject a defect: the drill must fail"
     )
+    for name, witness_drill in witness.DRILLS.items():
+        witness_parser = commands.add_parser(name, help=witness_drill.description)
+        witness_parser.add_argument(
+            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(witness_drill.layouts)}"
+        )
+        witness_parser.add_argument(
+            "--rounds", type=int, default=witness.CUTS, help=f"power cuts in witness_torn (default {witness.CUTS})"
+        )
+        witness_parser.add_argument("--seed", type=int, help="default: random, printed")
+        witness_parser.add_argument(
+            "--mutant", choices=witness_drill.mutants, default="", help="inject a defect: the drill must fail"
+        )
     balanced = commands.add_parser(balancer.NAME, help=balancer.DESCRIPTION)
     balanced.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(BALANCER_CASES)}")
     balanced.add_argument(
@@ -205,6 +218,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         unknown = [name for name in options.cases if name not in group.DRILLS[options.command][1]]
         if unknown:
             top.error(f"unknown case {', '.join(unknown)}")
+    if options.command in witness.DRILLS:
+        unknown = [name for name in options.cases if name not in witness.DRILLS[options.command].layouts]
+        if unknown or options.rounds < 1:
+            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--rounds must be at least 1")
     if options.command == month.NAME:
         unknown = [name for name in options.cases if name not in month.EVENTS]
         if unknown:
@@ -241,6 +258,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         cluster = Cluster.open()
         if options.command == read_replicas.NAME:
             return read_replicas.run(cluster, options.mutant)
+        if options.command in witness.DRILLS:
+            return witness.run(cluster, options.command, options.cases, options.rounds, seed, options.mutant)
         if options.command in comeback.DRILLS:
             return comeback.run(cluster, options.command, options.cases, commits=options.commits, mutant=options.mutant)
         if options.command in backup.DRILLS:

@@ -28,7 +28,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import s
 from drills.comeback.judge import Check, check
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
-from harness import access, manager, prometheus
+from harness import access, manager, prometheus, witnesses
 from harness.cluster import Cluster
 from lab.config import CHECKOUT
 from lab.process import wait_until
@@ -45,6 +45,9 @@ TITLES = {
 _PLACE = RESULTS / NAME
 _LOCALHOST = "127.0.0.1"
 _HOOK_SECONDS = 20
+_WITNESS_ALERTS = ("WitnessFillingUp", "WitnessNotAcknowledging")
+_FILLER = """SET autocommit = 1, binlog_transaction_compression = OFF; CREATE DATABASE lab_witness;
+    CREATE TABLE lab_witness.filler (id SERIAL PRIMARY KEY, body LONGBLOB);"""
 
 
 class _BackupHost(http.server.BaseHTTPRequestHandler):
@@ -191,7 +194,28 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
         stage.until("ClusterCannotFailOver", "ClusterNeedsPerson", "BackupHostSilent")
         stage.manager.kill()
         stage.until("ManagerDown")
-    return [*checks, check("fired", sorted(stage.alerts - stage.fired), f"{len(stage.fired)} alerts")], {}
+    silent = stage.alerts - stage.fired - set(_WITNESS_ALERTS)
+    return [*checks, check("fired", sorted(silent), f"{len(stage.fired)} alerts")], {}
+
+
+def _witness_round(lab: Cluster) -> tuple[list[Check], dict[str, Any]]:
+    hosts, primary = lab.hosts, lab.primary().name
+    replica = next(each.name for each in lab.access.members if each.name != primary)
+    _BackupHost.catalogue = _catalogue(lab.access.cluster, unhealthy=False)
+    deployed = witnesses.deployed(lab, witnesses.HOST, _PLACE / "playbooks", mysql_ha_witness_max_size=4)
+    with deployed as (cluster, _playbooks), manager.manager_paused(cluster), contextlib.ExitStack() as stack:
+        stage, size = _Stage(cluster, stack), "mysql_ha_witness_bytes"
+        wait_until(lambda: bool(stage.query(size)), deadline=60, what=size, hint=lambda: str(stage.firing()))
+        checks = [check("quiet", sorted(stage.firing() & set(_WITNESS_ALERTS)), "none about the witness")]
+        hosts.inject(replica, "applier_held")
+        rows = "INSERT INTO lab_witness.filler (body) VALUES (REPEAT(RANDOM_BYTES(1024), 200));" * 17
+        hosts.sql(primary, f"{_FILLER}{rows} COMMIT; DROP DATABASE lab_witness")
+        stage.until("WitnessFillingUp")
+        hosts.heal(replica)
+        stack.callback(hosts.run, witnesses.WITNESS_HOST, "systemctl", "start", witnesses.UNIT)
+        hosts.run(witnesses.WITNESS_HOST, "systemctl", "stop", witnesses.UNIT)
+        stage.until("WitnessNotAcknowledging")
+    return [*checks, check("fired", sorted(set(_WITNESS_ALERTS) - stage.fired), f"{len(stage.fired)} alerts")], {}
 
 
 def run(cluster: Cluster) -> int:
@@ -199,13 +223,14 @@ def run(cluster: Cluster) -> int:
     shutil.rmtree(_PLACE, ignore_errors=True)
     _PLACE.mkdir(parents=True)
     version, began_at = cluster.primary().version, time.time()
-    rounds = [run_case(NAME, functools.partial(_round, cluster), TITLES)]
+    cases = {NAME: _round, "witness": _witness_round}
+    rounds = [run_case(name, functools.partial(case, cluster), TITLES) for name, case in cases.items()]
     return write_report(
         rounds,
         TITLES,
         scenario=NAME,
         description=DESCRIPTION,
-        all_cases=[NAME],
+        all_cases=list(cases),
         server_version=version,
         began_at=began_at,
     )

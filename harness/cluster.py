@@ -16,8 +16,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.config im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Observation, ServerState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import MEMORY, Observation, ServerState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
     FENCED,
     LOSSLESS,
@@ -57,7 +58,7 @@ class Cluster:
 
     # --- observation -------------------------------------------------------------------------------------------------
     def observe(self) -> tuple[Observation, Diagnosis]:
-        pool = Members(self.access.members, self.access.admin)
+        pool = Members(self.access.members, self.access.admin, witnesses=True)
         try:
             observation = pool.observe(within=5.0)
         finally:
@@ -186,6 +187,7 @@ class Cluster:
                 expendable=expendable,
                 user_prefix=reach.replication.user_prefix,
                 ca=reach.replication.ca,
+                sidecar_port=witness.DEFAULT_PORT,
             ),
             ExecutionOptions(reach.replication.password, reach.clone, restart=120.0),
             cluster=reach.cluster,
@@ -193,8 +195,8 @@ class Cluster:
 
     def _reset_sync_relay_log(self, observation: Observation) -> None:
         """Reset sync_relay_log to the deployed value; an interrupted benchmark may have left it changed."""
-        expected = "1" if self.access.acknowledgement == "disk" else "10000"
         for name, state in observation.states.items():
+            expected = "10000" if self.access.acknowledgement == MEMORY or state.semi_sync.by_sidecar else "1"
             if state.settings.get("sync_relay_log", expected) != expected:
                 with self.session(name) as session:
                     session.execute("SET GLOBAL sync_relay_log = %s", (int(expected),), within=10.0)

@@ -54,6 +54,7 @@ class Config:
     seed: int
     routed: bool = False
     haproxy: bool = False
+    acknowledgement: str = ""
     distance: str = ""
     named_layout: layouts.Layout | None = None
 
@@ -211,6 +212,7 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         seed=int(seed),
         routed=routed,
         haproxy=get_bool("LAB_HAPROXY", "no"),
+        acknowledgement=get("LAB_ACKNOWLEDGEMENT", ""),
         distance=get("LAB_DISTANCE", ""),
     )
     config = _companion(config, companion, layout)

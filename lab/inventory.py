@@ -64,6 +64,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
                 **({} if where.routed else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
+                **({"mysql_ha_acknowledgement": config.acknowledgement} if config.acknowledgement else {}),
             },
             "children": {
                 "mysql": group("db"),

@@ -23,7 +23,7 @@ def test_slow_benchmarks_are_shortened_or_skipped_unless_named() -> None:
 
 def test_benchmarks_with_their_own_failover_pause_the_manager() -> None:
     pauses_manager = {name for name, entry in BENCHMARKS.items() if entry.pauses_manager}
-    assert pauses_manager == {"emergency_failover", "planned_switchover", "price_of_safety"}
+    assert pauses_manager == {"emergency_failover", "planned_switchover", "price_of_safety", "witness"}
 
 
 def test_an_unknown_name_is_refused(capsys: pytest.CaptureFixture[str]) -> None:

@@ -25,6 +25,7 @@ from drills.lifecycle import run as lifecycle
 from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
 from drills.unattended import run as unattended
+from drills.witness import run as witness
 
 A, B = "3e11fa47-71ca-11e1-9e33-c80aa9429562", "4f22fa47-71ca-11e1-9e33-c80aa9429562"
 ROW = {"state": "verified", "detail": "3 rows compared", "gtids": f"{A}:5-6", "archive": "/x"}
@@ -216,8 +217,10 @@ def test_makefile_knows_the_drills() -> None:
     of_groups = re.findall(r"^GROUP_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
     on_routed = re.findall(r"^ROUTED_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
     assert set(on_routed.split()) == {*routed.DRILLS, balancer.NAME, read_replicas.NAME}
+    assert f"WITNESS_DRILLS := {' '.join(witness.DRILLS)}\n" in makefile
     assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
         "$(ROUTED_DRILLS)",
+        "$(WITNESS_DRILLS)",
         "alerts",
         *group.DRILLS,
         month.NAME,
@@ -236,6 +239,7 @@ def test_makefile_knows_the_drills() -> None:
         *disaster.DRILLS,
         *lifecycle.DRILLS,
         "$(ROUTED_DRILLS)",
+        "$(WITNESS_DRILLS)",
     }
 
 

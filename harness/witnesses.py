@@ -1,0 +1,48 @@
+"""Give the lab cluster witnesses as an operator does, through the playbook ``site``, and remove them afterwards."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import WITNESS
+
+from harness import manager
+from harness.cluster import Cluster
+from harness.playbooks import Playbooks
+
+UNIT = "lossless-mysql-ha-witness"
+DIRECTORY = "/var/lib/lossless-mysql-ha-witness"
+WITNESS_HOST = manager.APPLICATION_HOST
+HOST, SIDECAR = "host", "sidecar"
+"""The layouts: a witness on ``WITNESS_HOST``, or one beside each database server."""
+
+
+def acknowledging(cluster: Cluster, acknowledgement: str) -> Cluster:
+    """Return the same cluster with another ``mysql_ha_acknowledgement``."""
+    return Cluster(dataclasses.replace(cluster.access, acknowledgement=acknowledgement), cluster.hosts)
+
+
+@contextmanager
+def deployed(
+    cluster: Cluster, layout: str, directory: Path, **variables: object
+) -> Iterator[tuple[Cluster, Playbooks]]:
+    """Deploy a layout. Yield the cluster, and the playbooks with that layout's variables.
+
+    :param directory: for the logs of the playbooks.
+    """
+    managers = {"mysql_ha_manager_hosts": "mysql_control"} if manager.deployed(cluster) else {}
+    wanted = {"mysql_ha_witness_hosts": WITNESS_HOST} if layout == HOST else {"mysql_ha_acknowledgement": WITNESS}
+    changed = cluster if layout == HOST else acknowledging(cluster, WITNESS)
+    playbooks = Playbooks(directory, None, **managers, **wanted, **variables)
+    try:
+        playbooks.run("site")
+        yield changed, playbooks
+    finally:
+        cluster.hosts.heal()
+        changed.repair()
+        Playbooks(directory, None, **managers).run("site")
+        if layout == HOST:
+            cluster.hosts.run(WITNESS_HOST, "systemctl", "disable", "--now", UNIT)
