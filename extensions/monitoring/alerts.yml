@@ -70,6 +70,21 @@ groups:
           runbook: "Check the replica for a lock, a long transaction or a full disk. A failover would wait for it."
           section: "docs/runbook.md#alerts"
           section_innodb_cluster: "docs/runbook.md#an-innodb-cluster-member-is-missing-or-lags"
+      - alert: WitnessNotAcknowledging
+        expr: mysql_ha_witness_acknowledging == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.cluster }}: the witness on {{ $labels.member }} does not acknowledge"
+          runbook: "Run journalctl -u lossless-mysql-ha-witness on that host."
+          section: "docs/runbook.md#a-witness-is-down-or-fills-up"
+      - alert: WitnessFillingUp
+        expr: mysql_ha_witness_bytes / mysql_ha_witness_limit_bytes > 0.7
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.cluster }}: the witness on {{ $labels.member }} is near the size at which it stops acknowledging"
+          runbook: "Run mysql-ha status to see which replica it waits for. Bring that back, or take it out of service."
+          section: "docs/runbook.md#a-witness-is-down-or-fills-up"
       - alert: BackupStreamBehind
         expr: mysql_ha_backup_behind_seconds > 300
         for: 5m
