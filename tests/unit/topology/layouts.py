@@ -10,7 +10,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import layout as planner
 from ansible_collections.lossless.mysql_ha.plugins.modules.mysql_layout_info import SPEC
 
-ROLES: dict[str, dict[str, Any]] = {"": {}, "never": {"never_promote": True}, "read": {"acknowledges": False}}
+ROLES: dict[str, dict[str, Any]] = {
+    "": {},
+    "never": {"never_promote": True},
+    "read": {"acknowledges": False},
+    "witness": {"witness": True},
+}
 
 
 def members(servers: str) -> tuple[Member, ...]:

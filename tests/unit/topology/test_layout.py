@@ -78,6 +78,20 @@ def test_three_places_survive_every_loss_from_every_primary(
     assert (first.k, first.reserve) == (k, n_afterwards - k)
 
 
+def test_two_servers_and_a_witness_survive_the_loss_of_any_of_three_places() -> None:
+    planned = layout("one/a two/a three/a:witness", 1)
+    found = planner.losses(planned, "city")
+    assert {x.primary for x in found} == {"db1", "db2"}
+    for each in found:
+        own = each.primary in [m.name for m in each.place.members]
+        assert answer(each) == (True, "failover" if own else "continue")
+
+
+def test_witness_does_not_make_up_for_two_servers_in_one_place() -> None:
+    planned = layout("one/a one/b two/a:witness three/a:witness", 2)
+    assert answer(loss(planned, "city one"))[1:] == ("blocked", "no_database")
+
+
 def test_two_cities_with_one_remote_server() -> None:
     planned = layout(CITIES_41, 2, round_trips=TIMES[:1] + TIMES[2:3])
     assert commit(planned) == ("between zones", 2)
