@@ -26,6 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import g
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import metrics, page, severity, terminal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.router import plan as router
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, TermRow
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -98,6 +99,11 @@ def test_no_option_bootstraps_a_group_that_lacks_transactions(held, silent, prim
         (seen(*WHOLE, fresh(4, filters=FILTERED)), {}, "replication_filters"),
         (seen(fresh(1, tables=Tables(1, not_innodb=("a.b",)))), {}, "tables_not_innodb"),
         (seen(fresh(1, version="8.0.26")), {}, "member_too_old"),
+        (
+            seen(changed(fresh(1), term=TermRow(1, 1, uuid(1), (Member("w", "w", witness=True),), 1))),
+            {"migrate": True},
+            "witnesses_in_use",
+        ),
         (seen(*WHOLE, fresh(4, version="10.0.0", own=upto(10))), {"expendable": {"db4"}}, "member_cannot_be_cloned"),
         (seen(*TWO, changed(node(3), channels=("reports",))), {}, "other_channels"),
         (seen(*TWO, changed(node(3), server_id=2)), {}, "duplicate_server_id"),
