@@ -30,7 +30,9 @@ _IN_FLIGHT = 0.2
 
 
 def torn(stage: Stage) -> list[Check]:
-    rng, wrong, cuts, discarded = random.Random(stage.options.seed), [], 0, 0
+    rng, cuts, discarded = random.Random(stage.options.seed), 0, 0
+    wrong: list[str] = []
+    readable: list[Check] = []
     with manager_paused(stage.cluster), _slow_disk(stage), stage.replicas_cut_off():
         while cuts < stage.options.rounds and not wrong:
             stage.write(20)
@@ -45,10 +47,10 @@ def torn(stage: Stage) -> list[Check]:
             with _witness(stage) as session:
                 missing = acknowledged - witness.read_state(session, within=WITHIN).received
                 wrong = [f"cut {cuts} lost {missing}"] if missing else []
-                readable = _readable(stage) if wrong or cuts == stage.options.rounds else None
+                readable = [_readable(stage)] if cuts == stage.options.rounds else []
                 witness.execute(session, witness.START, within=WITHIN)
     durable = check("durable", wrong, f"{cuts} cuts discarded {discarded} unsynced bytes", seen=discarded > 0)
-    return [durable, *([readable] if readable else []), judge.whole(stage.wait_until_healthy(HEALTHY_WITHIN))]
+    return [durable, *readable, judge.whole(stage.wait_until_healthy(HEALTHY_WITHIN))]
 
 
 def _discard_unsynced(stage: Stage, rng: random.Random) -> int:

@@ -91,14 +91,7 @@ class Tail:
         numbers = sorted(int(found[1]) for found in map(_NAME.fullmatch, os.listdir(self.directory)) if found)
         if newest > max(numbers, default=0) or (numbers and numbers[-1] - numbers[0] >= len(numbers)):
             raise self._damaged("a file is missing")
-        files = []
-        for number in numbers:
-            with open(self.path(File(number, EMPTY, 0)), "rb") as stream:
-                try:
-                    head = segment.read_head(stream)
-                except HaError as error:
-                    raise self._damaged(f"{stream.name}: {error.message}") from error
-                files.append(File(number, head.previous, os.fstat(stream.fileno()).st_size))
+        files = [self._read_file(number) for number in numbers]
         if not files:
             return View((), base)
         last = files.pop()
@@ -107,6 +100,7 @@ class Tail:
         os.fdatasync(self._handle)
         os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
         with open(self.path(last), "rb") as stream:
+            head = segment.read_head(stream)
             found = list(segment.transactions(stream, head.end, last.size, verify=True))
         self.description, self._number = head.description, last.number
         self._complete = found[-1].end if found else head.end
@@ -114,6 +108,13 @@ class Tail:
         durable_file.sync_directory(self.directory)
         received = last.previous | segment.as_set([each.gtid for each in found])
         return View((*files, dataclasses.replace(last, size=self._complete)), received)
+
+    def _read_file(self, number: int) -> File:
+        with open(self.path(File(number, EMPTY, 0)), "rb") as stream:
+            try:
+                return File(number, segment.read_head(stream).previous, os.fstat(stream.fileno()).st_size)
+            except HaError as error:
+                raise self._damaged(f"{stream.name}: {error.message}") from error
 
     def _read_index(self) -> tuple[GtidSet, int]:
         try:

@@ -93,6 +93,7 @@ argument_specs:
         description:
           - Whether to stop accepting the previous password of each account.
         type: bool
+        no_log: false
       witness_packages:
         description:
           - The packages to install.
@@ -102,3 +103,8 @@ argument_specs:
         description:
           - The interpreter, Python 3.9 or later with PyMySQL.
         type: path
+  remove:
+    short_description: Remove a sidecar that is no longer used
+    description:
+      - Stops the service and deletes its configuration, once the role C(replication) has released it. Its files stay.
+    options: {}

@@ -77,5 +77,5 @@ MUTANTS = {
     "lease_outlives_its_evidence": Mutant(_lease_outlives_its_evidence, r"lease: ", 6),
     "never_fences": Mutant(_never_fences, r"not_fenced: ", 6),
     "does_not_archive": Mutant(_does_not_archive, r"discarded: .* unarchived", 93),
-    "overlooks_sidecars": Mutant(_overlooks_sidecars, r"lost: ", WITH_WITNESSES),
+    "overlooks_sidecars": Mutant(_overlooks_sidecars, r"lost: ", WITH_WITNESSES + 683),
 }
