@@ -86,7 +86,8 @@ def _failover(stage: Stage, known: list[str], fetches: bool) -> list[Check]:
 
 def _reported(stage: Stage, name: str) -> Check:
     def reasons() -> list[str]:
-        return [reason for reason in stage.manager.status()["reasons"] if name in reason]
+        failover = stage.manager.status()["failover"]
+        return [reason for reason in (*failover["obstacles"], *failover["risks"]) if name in reason]
 
     found = eventually(reasons, bool, 20.0)
     return check("reported", [], "; ".join(found), seen=bool(found))

@@ -623,13 +623,16 @@ def check_enough_stopped(start: Start, observation: Observation, request: Reques
     count = len({s.server_uuid for s in servers})
     if count >= start.required or (servers and request.accept_data_loss):
         return None
+    states = (observation.states[name] for name in start.acknowledgers if name in observation.states)
+    sidecars = "".join(f"; {state.name}: {sidecar_problem(state)}" for state in states if sidecar_problem(state))
     return make_refusal(
         make_reason(
             "too_few_frozen",
             f"the receiver was stopped on {count} of {start.term.n} registered semi-sync replicas;"
-            f" {start.required} are required",
-            "Nothing was promoted and the receivers were restarted. Bring back one more semi-sync replica, then run"
-            " again.",
+            f" {start.required} are required{sidecars}",
+            "Nothing was promoted and the receivers were restarted. Bring back one more semi-sync replica"
+            + (" (on its host: systemctl start lossless-mysql-ha-witness)" if sidecars else "")
+            + ", then run again.",
             held=[s.name for s in servers],
             not_held={
                 name: why_not_stopped(observation.states[name]) if name in observation.states else "it is unreachable"

@@ -278,6 +278,12 @@ def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str)
         absent = ", ".join(m.name for m in term.acknowledgers if m.server_uuid not in reachable_uuids)
         yield f"{len(answering)} of {term.n} semi-sync replicas are reachable, {required} required (missing: {absent})"
         return
+    sidecars = {m.server_uuid for m in term.acknowledgers if m.sidecar_port}
+    samples = [mark.answer for mark in answering.values() if isinstance(mark.answer, Sample)]
+    down = sorted(each.name for each in samples if each.server_uuid in sidecars and not each.replica_enabled)
+    if len(answering) - len(down) < required:
+        yield f"the sidecar witness of {', '.join(down)} is down or stopped, and a failover must reach it"
+        return
     left = len(answering) - len(unhealthy) - 1
     if left < (1 if lower_k == TO_REMAINING else term.k):
         because = "".join(f"; {name}: {why}" for name, why in sorted(unhealthy.items()))

@@ -26,7 +26,7 @@ import dataclasses
 from typing import Iterable, Iterator
 
 from ..server.dialect import MAX_COPIES
-from ..server.state import Member, TermRow
+from ..server.state import WITNESS, Member, TermRow
 
 LEVELS = ("host", "zone", "city")
 
@@ -128,7 +128,8 @@ class DurabilityStatement:
 
 def format_durability(statement: DurabilityStatement) -> list[str]:
     """Format the durability statement for an operator."""
-    lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {statement.acknowledgement}"]
+    where = "disk, by sidecar witnesses" if statement.acknowledgement == WITNESS else statement.acknowledgement
+    lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {where}"]
     for level in statement.levels:
         answer = "survived without loss" if level.survived else f"not survived ({level.shortfall})"
         lines.append(f"loss of the primary's {level.level}: {answer}")

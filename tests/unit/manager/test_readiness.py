@@ -230,6 +230,19 @@ def test_unreachable_semi_sync_replica_blocks_failover(cluster: TrackedCluster) 
     assert "1 of 2 semi-sync replicas are reachable, 2 required (missing: db3)" in cluster.obstacles
 
 
+@pytest.mark.parametrize("acknowledges", [True, False])
+def test_sidecar_that_is_down_is_an_obstacle_at_once(cluster: TrackedCluster, acknowledges: bool) -> None:
+    watched = cluster.watched
+    members = tuple(dataclasses.replace(m, sidecar_port=3316) for m in watched.term.members)
+    marks = {}
+    for name, mark in watched.marks.items():
+        answer = dataclasses.replace(mark.answer, replica_enabled=acknowledges or name != "db3")
+        marks[name] = dataclasses.replace(mark, answer=answer, sample=answer)
+    watched = dataclasses.replace(watched, marks=marks, term=dataclasses.replace(watched.term, members=members))
+    found = readiness.obstacles(watched, cluster.verdict, "never")
+    assert [each.partition(" is ")[0] for each in found] == ["the sidecar witness of db3"] * (not acknowledges)
+
+
 def test_four_semi_sync_replicas_tolerate_one_missing() -> None:
     story = TrackedCluster(size=5, k=2)
     story.watch(3)
