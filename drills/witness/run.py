@@ -25,7 +25,7 @@ from harness.witnesses import HOST, SIDECAR
 from harness.writer import Writer
 
 CUTS = 30
-LOAD = {"connections": 8, "fresh_connections": 1, "pause_ms": 20, "read_timeout": 10.0}
+LOAD = {"read_timeout": 10.0}
 
 
 @dataclasses.dataclass(frozen=True)
