@@ -115,6 +115,7 @@ def write_transaction(cluster: Cluster, primary: str, address: str, megabytes: i
     access = cluster.access
     config = {
         "address": address,
+        "port": access.members[0].replication_port,
         "user": access.writer.user,
         "password": access.writer.password,
         "tls_ca": access.ca,

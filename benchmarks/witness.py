@@ -13,13 +13,15 @@ import statistics
 import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DISK, MEMORY, WITNESS, Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 
 from benchmarks import emergency_failover
 from benchmarks.clients import Clients
-from benchmarks.commit_modes import MODES, switched
+from benchmarks.commit_modes import MODES, Switch, switched
 from benchmarks.figures import HIGHER, Series
 from benchmarks.innodb_cluster import Samples, commit_rates
 from benchmarks.interleave import alternating
@@ -90,6 +92,8 @@ def _throughput(cluster: Cluster, runs: int, seconds: float, into: dict[str, Sam
 
     def measure(mode: str) -> None:
         for count in CLIENTS:
+            with closing(Members(cluster.access.members, cluster.access.admin)) as pool:
+                Switch(pool, primary.name, others).wait_for_replicas()
             with Clients(primary.host, primary.replication_port, cluster.access.writer, count) as clients:
                 clients.insert(seconds / 3)
                 with Watch() as watch:

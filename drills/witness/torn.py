@@ -55,14 +55,14 @@ def torn(stage: Stage) -> list[Check]:
 
 def _discard_unsynced(stage: Stage, rng: random.Random) -> int:
     """Cut the last file at a random offset after its last sync, or overwrite it from there. Return the bytes lost."""
-    inode, synced = map(int, stage.run(WITNESS_HOST, "cat", _RECORD).split())
+    inode, synced, written = map(int, stage.run(WITNESS_HOST, "cat", _RECORD).split())
     path, size = stage.run(WITNESS_HOST, "find", DIRECTORY, "-inum", str(inode), "-printf", "%p %s").split()
-    keep = rng.choice((synced, rng.randint(synced, max(int(size), synced))))
+    keep = rng.choice((synced, rng.randint(synced, max(written, synced))))
     stage.run(WITNESS_HOST, "truncate", "--size", f"<{keep}", path)
     if rng.random() < 0.5:
         # Some file systems keep the size and lose the data.
         stage.run(WITNESS_HOST, "truncate", "--size", size, path)
-    return max(int(size) - keep, 0)
+    return max(min(written, int(size)) - keep, 0)
 
 
 def _readable(stage: Stage) -> Check:

@@ -30,6 +30,8 @@ DISK_FULL, DISK_ERROR, SOURCE_REFUSED, LOST = 1021, 1026, 1236, 2013
 """MySQL's error numbers for these causes."""
 _BUFFER = 2 << 20
 """Holds any event that the copier does not pass on in pieces."""
+_SMALL = 32 << 10
+"""Bytes for one sync up to which padding the file is worth writing them twice."""
 _SOURCE = (
     "SELECT LOWER(@@GLOBAL.server_uuid) AS uuid, @@GLOBAL.version AS version, COUNT(*) AS semi_sync"
     " FROM information_schema.PLUGINS WHERE PLUGIN_NAME IN ('rpl_semi_sync_source', 'rpl_semi_sync_master')"
@@ -254,6 +256,8 @@ class Receiver(threading.Thread):
                 progress.state, progress.error_number, progress.error = ON, 0, ""
             if sink.open is None:
                 sink.rotate()
+                if used < _SMALL:
+                    tail.pad()
 
 
 def _receive(connection: socket.socket, space: memoryview) -> int:

@@ -24,6 +24,8 @@ from . import segment
 
 FILE_SIZE = 16 << 20
 """Bytes after which a new file begins. The last file is verified at each start, so it should be small."""
+_PADDING = bytes(256 << 10)
+"""Zeros after the last transaction. Overwriting them changes no metadata, so a sync needs no journal commit."""
 INDEX, ARCHIVE = "tail.json", "archive"
 _NAME = re.compile(r"witness\.(\d{6,})")
 
@@ -77,7 +79,7 @@ class Tail:
         self._guard = threading.Lock()
         self._handle: Optional[int] = None
         self._number = 0
-        self._complete = 0
+        self._complete = self._written = self._padded = 0
         self._unsynced: list[events.Gtid] = []
         self.view = self._recover()
 
@@ -95,7 +97,7 @@ class Tail:
         if not files:
             return View((), base)
         last = files.pop()
-        self._handle = os.open(self.path(last), os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_CLOEXEC)
+        self._handle = os.open(self.path(last), os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC)
         # A killed process leaves unsynced data. And after a failed sync, only the disk shows what was written.
         os.fdatasync(self._handle)
         os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
@@ -103,8 +105,7 @@ class Tail:
             head = segment.read_head(stream)
             found = list(segment.transactions(stream, head.end, last.size, verify=True))
         self.description, self._number = head.description, last.number
-        self._complete = found[-1].end if found else head.end
-        os.ftruncate(self._handle, self._complete)
+        self._truncate(found[-1].end if found else head.end)
         durable_file.sync_directory(self.directory)
         received = last.previous | segment.as_set([each.gtid for each in found])
         return View((*files, dataclasses.replace(last, size=self._complete)), received)
@@ -142,9 +143,21 @@ class Tail:
             self._begin_file(described)
 
     def write(self, data: Union[bytearray, memoryview]) -> None:
-        done = os.write(self._open_handle, data)
+        done = os.pwrite(self._open_handle, data, self._written)
         while done < len(data):
-            done += os.write(self._open_handle, data[done:])
+            done += os.pwrite(self._open_handle, data[done:], self._written + done)
+        self._written += done
+
+    def pad(self) -> None:
+        """Prepare the file for the next small transactions, if there is space."""
+        if self._handle is not None and self._padded <= self._written:
+            self._padded = self._written + len(_PADDING)
+            with contextlib.suppress(OSError):
+                os.pwrite(self._handle, _PADDING, self._written)
+
+    def _truncate(self, size: int) -> None:
+        os.ftruncate(self._open_handle, size)
+        self._complete = self._written = self._padded = size
 
     def completed(self, gtid: events.Gtid, length: int) -> None:
         """Note that the next ``length`` bytes are this transaction. They must be written before the next ``sync``."""
@@ -175,8 +188,7 @@ class Tail:
         """Remove all that was written since the last successful ``sync``. None of it was acknowledged."""
         self._unsynced = []
         if self._handle is not None:
-            self._complete = self.view.files[-1].size
-            os.ftruncate(self._handle, self._complete)
+            self._truncate(self.view.files[-1].size)
 
     @property
     def _open_handle(self) -> int:
@@ -185,9 +197,13 @@ class Tail:
         return self._handle
 
     def _begin_file(self, described: bytes) -> None:
+        if self._handle is not None:
+            # Only the last file may end in padding.
+            self._truncate(self._complete)
+            os.fdatasync(self._handle)
         head = segment.head_bytes(described, self.view.received, self._server_id)
         file, temporary = File(self._number + 1, self.view.received, len(head)), os.path.join(self.directory, "new")
-        handle = durable_file.open_file(temporary, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_TRUNC)
+        handle = durable_file.open_file(temporary, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
         try:
             with open(handle, "wb", closefd=False) as stream:
                 stream.write(head)
@@ -200,7 +216,8 @@ class Tail:
                 os.unlink(self.path(file))
             raise
         self.close()
-        self._handle, self._number, self._complete, self.description = handle, file.number, file.size, described
+        self._handle, self._number, self.description = handle, file.number, described
+        self._complete = self._written = self._padded = file.size
         with self._guard:
             self.view = View((*self.view.files, file), self.view.received)
         write_index(self.directory, EMPTY, file.number)

@@ -43,6 +43,8 @@ def filled(directory, count=None, file_size=tails.FILE_SIZE):
         tail.completed(gtid, len(data))
         tail.sync()
         tail.rotate()
+        tail.pad()
+    tail.discard_unsynced()
     return tail
 
 

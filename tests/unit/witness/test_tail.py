@@ -51,6 +51,20 @@ def test_torn_file_keeps_exactly_its_complete_transactions(tmp_path_factory, dat
     assert path.read_bytes() == content[:complete]
 
 
+def test_padding_is_overwritten_and_removed_at_the_next_start(tmp_path):
+    tail = filled(tmp_path, 2)
+    tail.pad()
+    path = Path(tail.path(tail.view.files[0]))
+    padded = path.stat().st_size
+    gtid, data, *_rest = transactions()[2]
+    tail.write(bytearray(data))
+    tail.completed(gtid, len(data))
+    tail.sync()
+    assert path.stat().st_size == padded > tail.view.size
+    assert reopened(tail).view == tail.view
+    assert path.stat().st_size == tail.view.size
+
+
 def test_unsynced_transaction_is_not_received(tmp_path):
     tail = filled(tmp_path, 2)
     gtid, data, *_rest = transactions()[2]
