@@ -209,6 +209,8 @@ class Node:
 class Sim(Batches):
     """A session."""
 
+    version = "9.7.4"
+
     def __init__(self, node: Node, user: str) -> None:
         self.node = node
         self.name = node.name

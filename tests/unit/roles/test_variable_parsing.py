@@ -491,7 +491,7 @@ def test_role_reports_invalid_values(given: dict[str, Any], message: list[str]) 
     assert [one[: len(start)] for one, start in zip_longest(found, message, fillvalue="")] == message
 
 
-VALIDATION_FILE = dict.fromkeys(("server", "manager", "backup"), "preflight") | dict.fromkeys(
+VALIDATION_FILE = dict.fromkeys(("server", "manager", "backup", "witness"), "preflight") | dict.fromkeys(
     ("consistency", "haproxy", "vip"), "check"
 )
 

@@ -75,6 +75,7 @@ class Connection:
         self.open = True
         self.forced = 0
         self.dialled: Any = None
+        self._connect_attrs: dict[str, str] = {}
 
     def connect(self, dialled: Any) -> None:
         self.dialled = dialled
