@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import socket
 import ssl
@@ -19,7 +20,6 @@ _CAPABILITIES = 0x1 | 0x4 | 0x200 | _SSL | 0x2000 | 0x8000 | 1 << 16 | 1 << 17 |
 """Long password and flags, protocol 4.1, TLS, transactions, secure connection, multiple statements, plugins."""
 _COMPRESSION = _ZLIB | (_ZSTD if zstd else 0)
 """A replica that is configured for the compressed protocol refuses a source that does not offer it."""
-_DAMAGED = (zlib.error, zstd.ZstdError) if zstd else (zlib.error,)
 _AUTOCOMMIT, _MORE_RESULTS = 0x2, 0x8
 _PLUGIN = b"caching_sha2_password"
 _UTF8MB4, _VAR_STRING = 45, 0xFD
@@ -102,11 +102,13 @@ class Wire:
         length = int.from_bytes(header[4:], "little")
         if not length:
             return data
-        decompressor = zstd.ZstdDecompressor() if zstd and self._compression == _ZSTD else zlib.decompressobj()
-        try:
-            return bytes(decompressor.decompress(data, length))
-        except _DAMAGED as error:
-            raise ProtocolError(f"a damaged compressed packet: {error}") from error
+        if zstd and self._compression == _ZSTD:
+            with contextlib.suppress(zstd.ZstdError):
+                return bytes(zstd.ZstdDecompressor().decompress(data, length))
+        else:
+            with contextlib.suppress(zlib.error):
+                return zlib.decompressobj().decompress(data, length)
+        raise ProtocolError("a damaged compressed packet")
 
     def _read_socket(self, length: int) -> bytes:
         data = bytearray()
