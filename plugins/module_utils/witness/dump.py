@@ -30,16 +30,26 @@ def send(wire: Wire, tail: Tail, has: GtidSet, server_id: int) -> None:
     for file in needed or view.files[-1:]:
         with open(tail.path(file), "rb") as stream:
             head = segment.read_head(stream)
-            wire.send(b"\0" + _rotate(file.name, server_id))
-            wire.send(b"\0" + head.description)
-            end = head.end
+            _announce(wire, file.name, head, server_id)
+            end, sequence_number, restarted = head.end, 0, False
             for transaction in segment.transactions(stream, head.end, file.size, verify=False):
-                end = transaction.end
-                if not transaction.gtid.as_set() <= has:
-                    _send_events(wire, stream, transaction)
+                # The logical clock restarts in each of the source's files. A parallel applier must be told.
+                restarted |= transaction.sequence_number <= sequence_number
+                end, sequence_number = transaction.end, transaction.sequence_number
+                if transaction.gtid.as_set() <= has:
+                    continue
+                if restarted:
+                    _announce(wire, file.name, head, server_id)
+                    restarted = False
+                _send_events(wire, stream, transaction)
         if end != file.size:
             raise HaError("witness_damaged", f"{file.name} is damaged at offset {end}")
     wire.flush()
+
+
+def _announce(wire: Wire, name: str, head: segment.Head, server_id: int) -> None:
+    wire.send(b"\0" + _rotate(name, server_id))
+    wire.send(b"\0" + head.description)
 
 
 def _send_events(wire: Wire, stream: BinaryIO, transaction: segment.Transaction) -> None:

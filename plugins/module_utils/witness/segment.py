@@ -29,6 +29,7 @@ class Transaction(NamedTuple):
     gtid: events.Gtid
     start: int
     end: int
+    sequence_number: int
 
 
 def description(event: bytes, server_id: int) -> bytes:
@@ -91,7 +92,7 @@ def transactions(file: BinaryIO, start: int, end: int, *, verify: bool) -> Itera
         stop = start + first.transaction_length
         if first.gtid is None or not start < stop <= end or (verify and not _is_intact(file, start, stop)):
             return
-        yield Transaction(first.gtid, start, stop)
+        yield Transaction(first.gtid, start, stop, first.sequence_number)
         start = stop
 
 

@@ -114,7 +114,7 @@ def test_transactions_that_only_the_witness_has_reach_the_new_primary(witnessed,
     cluster, failover, witness = witnessed()
     s1, s2 = cluster.servers
     s2.sql("STOP REPLICA IO_THREAD", compression)
-    s1.sql("INSERT INTO app.t VALUES (1, 'small')", "ALTER TABLE app.t ADD COLUMN more INT")
+    s1.sql("INSERT INTO app.t VALUES (1, 'small')", "FLUSH BINARY LOGS", "ALTER TABLE app.t ADD COLUMN more INT")
     # One event that is larger than a packet, and than a file of the witness.
     s1.sql(
         "SET binlog_transaction_compression = OFF", "INSERT INTO app.t VALUES (2, REPEAT(RANDOM_BYTES(1024), 20000), 2)"
@@ -148,7 +148,7 @@ def test_catch_up_with_any_binlog_format_outlasts_the_replica_net_timeout(witnes
     rows = s1.sql(SUMMARY)
     s1.kill()
     done = failover(mode="emergency")
-    assert (done.get("zero_loss"), s2.sql(SUMMARY)) == ("proven", rows), done
+    assert (done.get("zero_loss"), s2.sql(SUMMARY)) == ("proven", rows), done.get("msg")
 
 
 def test_failover_is_refused_while_the_witness_is_down(witnessed):
