@@ -26,15 +26,6 @@
         quiet: true
       run_once: true
 
-- name: Dissolve the group
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
-  gather_facts: true
-  become: true
-  any_errors_fatal: true
-  roles:
-    - role: lossless.mysql_ha.innodb_cluster
-      innodb_cluster_state: absent
-
 - name: Deploy the witnesses, where the inventory has any
   hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true) }}"
   gather_facts: false
@@ -43,6 +34,15 @@
   tasks:
     - name: Deploy the witness of this host
       ansible.builtin.import_tasks: tasks/witness.yml
+
+- name: Dissolve the group
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
+  gather_facts: true
+  become: true
+  any_errors_fatal: true
+  roles:
+    - role: lossless.mysql_ha.innodb_cluster
+      innodb_cluster_state: absent
 
 - name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
