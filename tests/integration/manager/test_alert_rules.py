@@ -21,6 +21,8 @@ CASES = {
     "ClusterPausedForLong": ("cluster_paused", "0+0", "1+0", 1440),
     "MemberOutForLong": ("member_out_of_service", "0+0", "1+0", 1440),
     "MemberBehind": ("member_lag_seconds", "299+0", "301+0", 5),
+    "WitnessNotAcknowledging": ("witness_acknowledging", "1+0", "0+0", 5),
+    "WitnessFillingUp": ("witness_bytes", "70+0", "71+0", 0),
     "BackupStreamBehind": ("backup_behind_seconds", "299+0", "301+0", 5),
     "BackupGap": ("backup_missing_seconds", "90-1", "0+60", 1),
     "BackupPromiseBroken": ("backup_promise", "0+0", "1+0", 60),
@@ -33,13 +35,14 @@ CASES = {
     "BackupNotOffsite": ("backup_offsite_whole_time_seconds", "0+0", f"-{DAY}+0", 1),
     "BackupHostSilent": ("backup_host_up", "1+0", "0+0", 10),
 }
+LIMITS = {"backup_offsite_rpo_limit_seconds": "120+0", "witness_limit_bytes": "100+0"}
 
 
 def case(name, metric, healthy, bad, minutes):
     series = [
         {"series": f'mysql_ha_{each}{{cluster="{cluster}",state="broken"}}', "values": f"{values}x{minutes + 1}"}
         for cluster, given in (("well", healthy), ("ill", bad))
-        for each, values in ((metric, given), ("backup_offsite_rpo_limit_seconds", "120+0"))
+        for each, values in ((metric, given), *LIMITS.items())
     ]
     firing = f'count by (cluster) (ALERTS{{alertname="{name}",alertstate="firing"}})'
     asked = [{"expr": firing, "eval_time": f"{minutes}m", "exp_samples": [{"labels": '{cluster="ill"}', "value": 1}]}]
