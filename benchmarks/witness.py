@@ -59,7 +59,10 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     finally:
         innodb_cluster.dissolve()
     for count in CLIENTS:
-        series = {mode: Series("1/s", tuple(rate for rate, _ in found[count]), HIGHER) for mode, found in rates.items()}
+        series = {
+            mode: Series("1/s", tuple(rate for rate, _condition in found[count]), HIGHER)
+            for mode, found in rates.items()
+        }
         conditions = [condition for _rate, condition in rates[WITNESS][count]]
         yield Result(f"{NAME}_commits_{count}", series[WITNESS], conditions, version, phases=series)
         for mode, targets in TARGETS.items():

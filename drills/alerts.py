@@ -203,7 +203,8 @@ def _witness_round(lab: Cluster) -> tuple[list[Check], dict[str, Any]]:
     replica = next(each.name for each in lab.access.members if each.name != primary)
     _BackupHost.catalogue = _catalogue(lab.access.cluster, unhealthy=False)
     deployed = witnesses.deployed(lab, witnesses.HOST, _PLACE / "playbooks", mysql_ha_witness_max_size=4)
-    with deployed as (cluster, _playbooks), manager.manager_paused(cluster), contextlib.ExitStack() as stack:
+    with deployed as (cluster, _playbooks), contextlib.ExitStack() as stack:
+        stack.enter_context(manager.manager_paused(cluster))
         stage, size = _Stage(cluster, stack), "mysql_ha_witness_bytes"
         wait_until(lambda: bool(stage.query(size)), deadline=60, what=size, hint=lambda: str(stage.firing()))
         checks = [check("quiet", sorted(stage.firing() & set(_WITNESS_ALERTS)), "none about the witness")]

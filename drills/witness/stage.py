@@ -57,7 +57,7 @@ class Stage(UnattendedStage):
     @contextmanager
     def replicas_cut_off(self) -> Iterator[None]:
         """Drop what each replica's mysqld sends to the first primary. Other processes are unaffected."""
-        primary = next(m for m in self.cluster.access.members if m.name == self.first.name)
+        primary = {m.name: m for m in self.cluster.access.members}[self.first.name]
         rule = f'meta skuid "mysql" ip daddr {primary.host} tcp dport {primary.replication_port} drop'
         script = f"add table {_TABLE}; add chain {_TABLE} out {{ type filter hook output priority 0; }}; "
         try:
