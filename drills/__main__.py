@@ -6,7 +6,7 @@ import argparse
 import random
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 
@@ -45,138 +45,93 @@ from lab.errors import LabError
 def parser() -> argparse.ArgumentParser:
     top = argparse.ArgumentParser(prog="python -m drills", description="Inject faults and verify the outcome.")
     commands = top.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    matrix_parser = commands.add_parser("matrix", help="run the scenarios of the fault matrix")
+
+    def add(
+        name: str,
+        description: str,
+        cases: Collection[str] = (),
+        mutant_names: Collection[str] | None = None,
+        *,
+        seed: bool = False,
+        default_cases: str = "all",
+    ) -> argparse.ArgumentParser:
+        command = commands.add_parser(name, help=description)
+        if cases:
+            default = f"default: {default_cases} of {', '.join(cases)}"
+            command.add_argument("cases", nargs="*", metavar="CASE", help=default)
+            command.set_defaults(known_cases=cases)
+        if mutant_names is not None:
+            must_fail = "inject a defect: the drill must fail"
+            command.add_argument("--mutant", choices=list(mutant_names), default="", help=must_fail)
+        if seed:
+            command.add_argument("--seed", type=int, help="default: random, printed")
+        return command
+
+    matrix_parser = add("matrix", "run the scenarios of the fault matrix", seed=True)
     matrix_parser.add_argument("names", nargs="*", metavar="SCENARIO", help="scenarios to run (default: all)")
     matrix_parser.add_argument("--gate", action="store_true", help=f"run only the {len(GATE)} release gate scenarios")
-    matrix_parser.add_argument("--repeat", type=int, default=1, metavar="N", help="runs per scenario (default 1)")
     matrix_parser.add_argument("--run-seed", type=int, help="replay one run of one scenario")
-    matrix_parser.add_argument(
-        "--megabytes", type=int, default=MEGABYTES, help=f"size of a large transaction (default {MEGABYTES})"
-    )
-    soak_parser = commands.add_parser("soak", help="inject random faults until the time limit or the first violation")
+    _add_count(matrix_parser, "--repeat", 1, "runs per scenario")
+    _add_count(matrix_parser, "--megabytes", MEGABYTES, "size of a large transaction")
+    soak_parser = add("soak", "inject random faults until the time limit or the first violation", seed=True)
     soak_parser.add_argument("--minutes", type=float, default=30.0, help="default 30")
     soak_parser.add_argument("--round-seed", type=int, help="replay one round")
-    two_phase_parser = commands.add_parser(
-        "two_phase_commit", help="kill -9 mysqld, then compare its rows with a binlog replay"
-    )
-    two_phase_parser.add_argument("--rounds", type=int, default=two_phase.ROUNDS, help=f"default {two_phase.ROUNDS}")
-    two_phase_parser.add_argument("--round-seed", type=int, help="replay one round, on a new server")
-    two_phase_parser.add_argument(
-        "--mutant", choices=mutants.NAMES, default="", help="inject a defect: the drill must fail"
-    )
-    two_phase_parser.add_argument("--seed", type=int, help="session seed (default: random, printed)")
-    for name, drill in comeback.DRILLS.items():
-        rejoin_parser = commands.add_parser(name, help=drill.description.partition(":")[0])
-        rejoin_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(drill.cases)}")
-        rejoin_parser.add_argument(
-            "--commits", type=int, default=COMMITS, help=f"waiting commits in the case 'thousands' (default {COMMITS})"
-        )
-        rejoin_parser.add_argument(
-            "--mutant", choices=drill.mutants, default="", help="inject a defect: the drill must fail"
-        )
-    reconcile_parser = commands.add_parser(
-        reconcile.NAME, help="plant differences under load and verify that the consistency check finds them"
-    )
-    reconcile_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(CASES)}")
-    reconcile_parser.add_argument(
-        "--delay",
-        type=int,
-        default=Options.delay,
-        help="replication delay of the case 'delayed', in seconds (default 30)",
-    )
-    reconcile_parser.add_argument(
-        "--minutes", type=float, default=Options.minutes, help="duration of the case 'delayed' (default 60)"
-    )
-    reconcile_parser.add_argument(
-        "--rounds", type=int, default=Options.rounds, help="rounds of the case 'clean' (default 20)"
-    )
-    reconcile_parser.add_argument(
-        "--mutant", choices=list(MUTANTS), default="", help="inject a defect: its case must fail"
-    )
-    for name, backup_drill in backup.DRILLS.items():
-        backup_parser = commands.add_parser(name, help=backup_drill.description)
-        backup_parser.add_argument(
-            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(backup_drill.cases)}"
-        )
-        backup_parser.add_argument(
-            "--rounds", type=int, default=backup.CUTS, help=f"connection interruptions (default {backup.CUTS})"
-        )
-        backup_parser.add_argument("--seed", type=int, help="default: random, printed")
-        backup_parser.add_argument(
-            "--mutant", choices=list(backup_drill.mutants), default="", help="inject a defect: the drill must fail"
-        )
-    for name, (description, rounds) in disaster.DRILLS.items():
-        disaster_parser = commands.add_parser(name, help=description)
-        disaster_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: first of {', '.join(rounds)}")
-        disaster_parser.add_argument("--seed", type=int, help="default: random, printed")
-        disaster_parser.add_argument(
-            "--mutant", choices=disaster.mutants_of(name), default="", help="inject a defect: the drill must fail"
-        )
-    for name, (description, _cases) in lifecycle.DRILLS.items():
-        commands.add_parser(name, help=description).add_argument("--seed", type=int, help="default: random, printed")
-    for name, (description, events) in unattended.DRILLS.items():
-        if name in unattended.ALONE:
-            commands.add_parser(name, help=events[name].description)
-            continue
-        unattended_parser = commands.add_parser(name, help=description)
-        unattended_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(events)}")
-    for name, (description, cases) in group.DRILLS.items():
-        group_parser = commands.add_parser(name, help=description)
-        group_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(cases)}")
-        group_parser.add_argument(
-            "--mutant",
-            choices=list(group.MUTANTS.get(name, ())),
-            default="",
-            help="inject a defect: the drill must fail",
-        )
-    month_parser = commands.add_parser(month.NAME, help=month.DESCRIPTION)
-    month_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(month.EVENTS)}")
-    month_parser.add_argument(
-        "--mutant", choices=list(month.MUTANTS), default="", help="inject a defect: the drill must fail"
-    )
-    for name, broken in routed.DRILLS.items():
-        routed_parser = commands.add_parser(name, help=BY_NAME[name].description)
-        routed_parser.add_argument("--seed", type=int, help="default: random, printed")
-        routed_parser.add_argument(
-            "--mutant", choices=list(broken), default="", help="inject a defect: the drill must fail"
-        )
-    for name, distance_drill in distance.DRILLS.items():
-        distance_parser = commands.add_parser(name, help=distance_drill.description)
-        distance_parser.add_argument(
-            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(distance_drill.cases)}"
-        )
-        distance_parser.add_argument(
-            "--mutant", choices=distance_mutants.of(name), default="", help="inject a defect: the drill must fail"
-        )
-    read_replicas_parser = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
-    read_replicas_parser.add_argument(
-        "--mutant", choices=list(read_replicas.MUTANTS), default="", help="inject a defect: the drill must fail"
-    )
-    for name, witness_drill in witness.DRILLS.items():
-        witness_parser = commands.add_parser(name, help=witness_drill.description)
-        witness_parser.add_argument(
-            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(witness_drill.layouts)}"
-        )
-        witness_parser.add_argument(
-            "--rounds", type=int, default=witness.CUTS, help=f"power cuts in witness_torn (default {witness.CUTS})"
-        )
-        witness_parser.add_argument("--seed", type=int, help="default: random, printed")
-        witness_parser.add_argument(
-            "--mutant", choices=witness_drill.mutants, default="", help="inject a defect: the drill must fail"
-        )
-    balanced = commands.add_parser(balancer.NAME, help=balancer.DESCRIPTION)
-    balanced.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(BALANCER_CASES)}")
-    balanced.add_argument(
-        "--mutant", choices=list(BALANCER_MUTANTS), default="", help="inject a defect: the drill must fail"
-    )
     for command in (matrix_parser, soak_parser):
-        command.add_argument("--seed", type=int, help="session seed (default: random, printed)")
         command.add_argument(
             "--driver", choices=("", MANAGER, PROCEDURE), default="", help="default: manager if it runs"
         )
-    commands.add_parser(alerts.NAME, help=alerts.DESCRIPTION)
-    commands.add_parser("list", help="list the scenarios of the fault matrix")
+    command = add(
+        "two_phase_commit", "kill -9 mysqld, then compare its rows with a binlog replay", (), mutants.NAMES, seed=True
+    )
+    command.add_argument("--round-seed", type=int, help="replay one round, on a new server")
+    _add_count(command, "--rounds", two_phase.ROUNDS, "rounds")
+    for name, drill in comeback.DRILLS.items():
+        command = add(name, drill.description.partition(":")[0], drill.cases, drill.mutants)
+        _add_count(command, "--commits", COMMITS, "waiting commits in the case 'thousands'")
+    command = add(
+        reconcile.NAME, "plant differences under load and verify that the consistency check finds them", CASES, MUTANTS
+    )
+    command.add_argument(
+        "--minutes", type=float, default=Options.minutes, help="duration of the case 'delayed' (default 60)"
+    )
+    _add_count(command, "--delay", Options.delay, "replication delay of the case 'delayed', in seconds")
+    _add_count(command, "--rounds", Options.rounds, "rounds of the case 'clean'")
+    for name, backup_drill in backup.DRILLS.items():
+        command = add(name, backup_drill.description, backup_drill.cases, backup_drill.mutants, seed=True)
+        _add_count(command, "--rounds", backup.CUTS, "connection interruptions")
+    for name, (description, rounds) in disaster.DRILLS.items():
+        add(name, description, rounds, disaster.mutants_of(name), seed=True, default_cases="first")
+    for name, (description, _cases) in lifecycle.DRILLS.items():
+        add(name, description, seed=True)
+    for name, (description, events) in unattended.DRILLS.items():
+        if name in unattended.ALONE:
+            add(name, events[name].description)
+        else:
+            add(name, description, events)
+    for name, (description, cases) in group.DRILLS.items():
+        add(name, description, cases, group.MUTANTS.get(name, ()))
+    add(month.NAME, month.DESCRIPTION, month.EVENTS, month.MUTANTS)
+    for name, broken in routed.DRILLS.items():
+        add(name, BY_NAME[name].description, (), broken, seed=True)
+    for name, distance_drill in distance.DRILLS.items():
+        add(name, distance_drill.description, distance_drill.cases, distance_mutants.of(name))
+    add(read_replicas.NAME, read_replicas.DESCRIPTION, (), read_replicas.MUTANTS)
+    for name, witness_drill in witness.DRILLS.items():
+        command = add(name, witness_drill.description, witness_drill.layouts, witness_drill.mutants, seed=True)
+        _add_count(command, "--rounds", witness.CUTS, "power cuts in witness_torn")
+    add(balancer.NAME, balancer.DESCRIPTION, BALANCER_CASES, BALANCER_MUTANTS)
+    add(alerts.NAME, alerts.DESCRIPTION)
+    add("list", "list the scenarios of the fault matrix")
     return top
+
+
+def _add_count(command: argparse.ArgumentParser, option: str, default: int, meaning: str) -> None:
+    def count(text: str) -> int:
+        if int(text) < 1:
+            command.error(f"{option} must be at least 1")
+        return int(text)
+
+    command.add_argument(option, type=count, default=default, metavar="N", help=f"{meaning} (default {default})")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -192,52 +147,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         unknown = [name for name in options.names if name not in BY_NAME]
         if unknown:
             top.error(f"unknown scenario {', '.join(unknown)}; run: python -m drills list")
-        if options.repeat < 1 or options.megabytes < 1:
-            top.error("--repeat and --megabytes must be at least 1")
         if options.run_seed is not None and len(options.names) != 1:
             top.error("--run-seed requires exactly one scenario name")
-    if options.command == "two_phase_commit" and options.rounds < 1:
-        top.error("--rounds must be at least 1")
-    if options.command in comeback.DRILLS:
-        unknown = [name for name in options.cases if name not in comeback.DRILLS[options.command].cases]
-        if unknown or options.commits < 1:
-            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--commits must be at least 1")
-    if options.command in backup.DRILLS:
-        unknown = [name for name in options.cases if name not in backup.DRILLS[options.command].cases]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command in disaster.DRILLS:
-        unknown = [name for name in options.cases if name not in disaster.DRILLS[options.command].cases]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command in distance.DRILLS:
-        unknown = [name for name in options.cases if name not in distance.DRILLS[options.command].cases]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command in group.DRILLS:
-        unknown = [name for name in options.cases if name not in group.DRILLS[options.command][1]]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command in witness.DRILLS:
-        unknown = [name for name in options.cases if name not in witness.DRILLS[options.command].layouts]
-        if unknown or options.rounds < 1:
-            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--rounds must be at least 1")
-    if options.command == month.NAME:
-        unknown = [name for name in options.cases if name not in month.EVENTS]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command == reconcile.NAME:
-        unknown = [name for name in options.cases if name not in CASES]
-        if unknown or options.rounds < 1 or options.delay < 1:
-            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--rounds and --delay must be at least 1")
-    if options.command in unattended.DRILLS and options.command not in unattended.ALONE:
-        unknown = [name for name in options.cases if name not in unattended.DRILLS[options.command][1]]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
-    if options.command == balancer.NAME:
-        unknown = [name for name in options.cases if name not in BALANCER_CASES]
-        if unknown:
-            top.error(f"unknown case {', '.join(unknown)}")
+    unknown = [name for name in getattr(options, "cases", ()) if name not in options.known_cases]
+    if unknown:
+        top.error(f"unknown case {', '.join(unknown)}")
     asked = getattr(options, "seed", None)
     seed = random.SystemRandom().randrange(1 << 32) if asked is None else asked
     # Clean up on SIGTERM as on Ctrl-C.
