@@ -50,7 +50,7 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
                     stage.whole()
                 except RUN_ERRORS:
                     break  # the next case would not start from a healthy cluster
-        rounds.append(check_rows(cluster, writer, directory))
+        rounds.append(check_rows(cluster, writer))
         unattended.log_checks(rounds[-1], log_progress)
     finally:
         stage.close()

@@ -16,6 +16,7 @@ from drills.comeback.judge import Check, check
 from drills.distance import judge
 from drills.errors import DrillError
 from drills.judge import WAKE_MS
+from drills.ledger import check_ledger
 from drills.programs import checker, drill_common, single
 from drills.recovery import ARCHIVES
 from harness.errors import HarnessError
@@ -194,22 +195,7 @@ class Stage:
         return checks
 
     def _checked(self, writer: Writer, primary: str, names: list[str]) -> dict[str, Any]:
-        reach, output = self._access, writer.program.directory / "checked.json"
-        document = {
-            "writer_log": str(writer.program.lines_file),
-            "output": str(output),
-            "user": reach.writer.user,
-            "password": reach.writer.password,
-            "tls_ca": reach.ca,
-            "servers": [
-                {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
-                for m in reach.members
-                if m.name in names
-            ],
-        }
         try:
-            found: dict[str, Any] = checker.check(document)
+            return check_ledger(self._access, primary, writer, names)
         except (checker.CheckError, OSError) as error:
             raise DrillError(f"the rows could not be checked: {error}") from error
-        output.write_text(json.dumps(found, indent=1))
-        return found

@@ -18,7 +18,7 @@ from drills.comeback.judge import Check
 from drills.distance import mutants
 from drills.group import cases, judge, month_faults, month_operations
 from drills.group.month_stage import Event, Stage
-from drills.group.run import check_ledger
+from drills.ledger import check_ledger
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness import manager
@@ -79,5 +79,5 @@ def _event(stage: Stage, event: Event) -> tuple[list[Check], dict[str, Any]]:
 
 
 def _ledger(stage: Stage) -> tuple[list[Check], dict[str, Any]]:
-    checked = check_ledger(stage.cluster.access, stage.primary, stage.writer, stage.place)
+    checked = check_ledger(stage.cluster.access, stage.primary, stage.writer)
     return [judge.kept(checked)], checked["counts"]

@@ -13,15 +13,13 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import sta
 
 from drills.comeback.judge import Check
 from drills.group import cases, judge
-from drills.programs import checker
+from drills.ledger import check_ledger
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness import innodb_cluster
-from harness.access import Access
 from harness.cluster import Cluster
 from harness.hosts import KILLED, Hosts
 from harness.innodb_cluster import ROUTER, InnoDBCluster
-from harness.writer import Writer
 
 MIGRATION = "migrate_to_cluster"
 DRILLS: Mapping[str, tuple[str, Mapping[str, cases.Case]]] = {
@@ -103,17 +101,6 @@ def _under_load(
             after = cases.wait_for_more_writes(writer)
     finally:
         cluster.hosts.heal()
-    checked = check_ledger(reach, primary, writer, place)
+    checked = check_ledger(reach, primary, writer)
     facts = {**checked["counts"], "longest_pause_ms": checked["outage"]["largest_gap_ms"]}
     return [*checks, judge.served(checked, after), judge.kept(checked)], facts
-
-
-def check_ledger(reach: Access, primary: str, writer: Writer, place: Path) -> dict[str, Any]:
-    """Compare the log of a writer that has ended with every server, and return the checker's result."""
-    servers = [
-        {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
-        for m in reach.members
-    ]
-    login = {"user": reach.writer.user, "password": reach.writer.password, "tls_ca": reach.ca, "connect_timeout": 5}
-    files = {"writer_log": str(writer.program.lines_file), "output": str(place / "checked.json")}
-    return dict(checker.check({**login, **files, "servers": servers, "handshake_timeout": 5}))

@@ -5,11 +5,10 @@ from __future__ import annotations
 import functools
 import shutil
 import time
-from pathlib import Path
 from typing import Any
 
 from drills.comeback.judge import Check, check
-from drills.programs import checker
+from drills.ledger import check_ledger
 from drills.read_replicas import cases, judge
 from drills.read_replicas.cases import CASES, HEALTHY_WITHIN, MUTANTS
 from drills.read_replicas.stage import Stage, site
@@ -53,7 +52,7 @@ def run(cluster: Cluster, mutant: str = "") -> int:
                 if not passed(rounds[-1]):
                     break
         if passed(rounds[-1]):
-            rounds.append(run_case(RESTORED, functools.partial(_restored, cluster, writer, directory), judge.TITLES))
+            rounds.append(run_case(RESTORED, functools.partial(_restored, cluster, writer), judge.TITLES))
     finally:
         cluster.hosts.heal()
         cluster.repair()
@@ -74,22 +73,9 @@ def _case(case: cases.Case, stage: Stage) -> Outcome:
     return case(stage), {}
 
 
-def _restored(cluster: Cluster, writer: Writer, directory: Path) -> Outcome:
+def _restored(cluster: Cluster, writer: Writer) -> Outcome:
     """Make both semi-sync replicas again by running ``site`` with the lab's own inventory."""
     site()
     seconds = UnattendedStage(cluster, writer).wait_until_healthy(HEALTHY_WITHIN)
-    reach, primary = cluster.access, cluster.primary().name
-    found = checker.check(
-        {
-            "writer_log": str(writer.program.lines_file),
-            "output": str(directory / "checked.json"),
-            "user": reach.writer.user,
-            "password": reach.writer.password,
-            "tls_ca": reach.ca,
-            "servers": [
-                {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
-                for m in reach.members
-            ],
-        }
-    )
+    found = check_ledger(cluster.access, cluster.primary().name, writer)
     return [check("whole", [], f"all five acknowledge again after {seconds:.0f} s"), rows(found)], dict(found["counts"])

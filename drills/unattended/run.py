@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import time
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from drills.comeback import page, report
 from drills.comeback.stage import RUN_ERRORS
+from drills.ledger import check_ledger
 from drills.programs import checker
 from drills.two_phase.run import RESULTS
 from drills.unattended import judge, upgrades
@@ -63,7 +62,7 @@ def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
                 judge.log_checks(rounds[-1], log_progress)
                 if not judge.passed(rounds[-1]):
                     break  # the next event would not start from a healthy cluster
-        rounds.append(check_rows(cluster, writer, directory))
+        rounds.append(check_rows(cluster, writer))
     finally:
         stage.close()
     found = report.document(
@@ -114,32 +113,12 @@ def _one(stage: Stage, name: str, event: Event) -> dict[str, Any]:
     }
 
 
-def check_rows(cluster: Cluster, writer: Writer, directory: Path) -> dict[str, Any]:
+def check_rows(cluster: Cluster, writer: Writer) -> dict[str, Any]:
     """Check that every transaction acknowledged during the drill is on every server."""
     began = time.monotonic()
-    reach = cluster.access
     with Watch() as watch:
         try:
-            primary = cluster.primary().name
-            document = {
-                "writer_log": str(writer.program.lines_file),
-                "output": str(directory / "checked.json"),
-                "user": reach.writer.user,
-                "password": reach.writer.password,
-                "tls_ca": reach.ca,
-                "servers": [
-                    {
-                        "name": m.name,
-                        "address": m.host,
-                        "port": m.replication_port,
-                        "role": "primary" if m.name == primary else "replica",
-                    }
-                    for m in reach.members
-                ],
-            }
-            found = checker.check(document)
-            (directory / "checked.json").write_text(json.dumps(found, indent=1))
-            checks = [judge.rows(found)]
+            checks = [judge.rows(check_ledger(cluster.access, cluster.primary().name, writer))]
         except (*RUN_ERRORS, checker.CheckError, OSError) as error:
             checks = [judge.trouble("rows", f"{type(error).__name__}: {error}")]
     return {

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from drills.comeback.judge import Check
-from drills.programs import checker
+from drills.ledger import check_ledger
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from drills.unattended.judge import rows
@@ -84,18 +84,5 @@ def _case(
         with writer:
             stage.write(50)
             checks = drill.case(stage)
-        primary = cluster.primary().name
-        found = checker.check(
-            {
-                "writer_log": str(writer.program.lines_file),
-                "output": str(directory / "checked.json"),
-                "user": reach.writer.user,
-                "password": reach.writer.password,
-                "tls_ca": reach.ca,
-                "servers": [
-                    {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
-                    for m in reach.members
-                ],
-            }
-        )
+        found = check_ledger(reach, cluster.primary().name, writer)
     return [*checks, rows(found)], dict(found["counts"])
