@@ -315,14 +315,10 @@ class LiveEffects:
         try:
             link = self._link(state, source)
             receivers.repoint_server(self._members, state, link, acknowledge=None, within=self._deadline)
-            deadline = Deadline(CONNECT_SECONDS)
-            while not repoint.read_threads(self._session(state.name), within=self._deadline).connected:
-                if deadline.over:
-                    repoint.require_connected(self._session(state.name), within=self._deadline)
-                time.sleep(CONNECT_POLL_EVERY)
         except HaError as error:
             return error
-        return None
+        check = functools.partial(repoint.require_connected, within=self._deadline)
+        return self._until_connected([state.name], check, 1)[state.name]
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Optional[HaError]]:
         """Wait until the receivers of these servers are connected to their source.
@@ -330,16 +326,20 @@ class LiveEffects:
         :param enough: how many must be connected; all by default. A slow or failed replica does not delay the others.
         :returns: None for each connected replica, and the error for each other one.
         """
-        deadline = Deadline(CONNECT_SECONDS)
 
         def check(session: Session) -> bool:
             receivers.require_connected(self._members, session.name, within=self._deadline)
             return True
 
+        return self._until_connected(names, check, len(names) if enough is None else enough)
+
+    def _until_connected(
+        self, names: Sequence[str], check: Callable[[Session], object], enough: int
+    ) -> dict[str, Optional[HaError]]:
+        deadline = Deadline(CONNECT_SECONDS)
         while True:
             outcome = self._on_each(names, check)
-            count = len([error for error in outcome.values() if error is None])
-            if count >= (len(names) if enough is None else enough) or deadline.over:
+            if list(outcome.values()).count(None) >= enough or deadline.over:
                 return outcome
             time.sleep(CONNECT_POLL_EVERY)
 
