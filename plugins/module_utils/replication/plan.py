@@ -32,7 +32,7 @@ from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
 from ..topology import reattachment
-from ..topology.durability import availability_risks
+from ..topology.durability import availability_risks, format_acknowledgement
 from . import refusals, steps, witness_plan
 from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
 from .steps import Step
@@ -706,7 +706,8 @@ class Planner:
         if _comparable(members) != _comparable(self.term.members):
             return self._write_record(set(self.registered), self._k, "members' names, addresses or locations")
         if self.term.acknowledgement != self.desired.acknowledgement:
-            return self._write_record(set(self.registered), self._k, f"acknowledged on {self.desired.acknowledgement}")
+            where = format_acknowledgement(self.desired.acknowledgement)
+            return self._write_record(set(self.registered), self._k, f"acknowledged {where}")
         return None
 
     def _write_record(self, uuids: set[str], k: int, what: str, also: Iterable[ServerState] = ()) -> Decision:

@@ -391,7 +391,7 @@ def describe_topology(situation: Situation, desired: DesiredState) -> str:
     term = situation.term
     head = f"primary: {primary.name if primary else '(none)'}"
     if term:
-        head += f", term {term.term}.{term.revision}, k={term.k} of n={term.n}, acknowledged on {term.acknowledgement}"
+        head += f", {durability.format_term(term)}"
     lines = [head]
     registered = {m.server_uuid for m in term.acknowledgers} if term else set()
     for member in situation.observation.members:

@@ -126,10 +126,21 @@ class DurabilityStatement:
         return next(statement for statement in self.levels if statement.level == name)
 
 
+def format_acknowledgement(mode: str) -> str:
+    """Say where an acknowledgement is durable, such as ``on disk``."""
+    return "on disk, by sidecar witnesses" if mode == WITNESS else f"on {mode}"
+
+
+def format_term(term: TermRow) -> str:
+    """Format a membership record for the first line of a status."""
+    where = format_acknowledgement(term.acknowledgement)
+    return f"term {term.term}.{term.revision}, k={term.k} of n={term.n}, acknowledged {where}"
+
+
 def format_durability(statement: DurabilityStatement) -> list[str]:
     """Format the durability statement for an operator."""
-    where = "disk, by sidecar witnesses" if statement.acknowledgement == WITNESS else statement.acknowledgement
-    lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {where}"]
+    where = format_acknowledgement(statement.acknowledgement)
+    lines = [f"k={statement.k} of n={statement.n} acknowledgements, {where}"]
     for level in statement.levels:
         answer = "survived without loss" if level.survived else f"not survived ({level.shortfall})"
         lines.append(f"loss of the primary's {level.level}: {answer}")

@@ -8,7 +8,7 @@ from typing import Any, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
 from .diagnose import Diagnosis, ServerVerdict
-from .durability import DurabilityStatement, missing_reserve
+from .durability import DurabilityStatement, format_term, missing_reserve
 
 
 def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
@@ -96,7 +96,7 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
     term = diagnosis.term
     head = f"{diagnosis.verdict}: primary {diagnosis.primary or '(none)'}"
     if term:
-        head += f", term {term.term}.{term.revision}, k={term.k} of n={term.n}, acknowledged on {term.acknowledgement}"
+        head += f", {format_term(term)}"
     lines = [head]
     width = max((len(name) for name in diagnosis.servers), default=0)
     for name, verdict in diagnosis.servers.items():
