@@ -1,7 +1,8 @@
 """Sidecar witnesses beside the other acknowledgement modes, on the same servers in one run.
 
 * Throughput: single-row INSERTs sent directly to the primary. The modes ``memory``, ``disk`` and ``witness`` take
-  turns, and each ratio is of samples from the same round. Group Replication follows on the same hosts.
+  turns, and each ratio is of samples from the same round. Group Replication follows on the same hosts. With one client,
+  ``unsynced`` is a sidecar that omits its sync: the difference to ``witness`` is the disk's share of the cost.
 * Failover: ``emergency_failover``, alternating between ``disk`` and ``witness``.
 * Memory: the peak resident size of a witness that has received one transaction of 1 GB.
 """
@@ -13,11 +14,12 @@ import statistics
 import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import DISK, MEMORY, WITNESS, Member
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import service
 
 from benchmarks import emergency_failover
 from benchmarks.clients import Clients
@@ -38,11 +40,17 @@ from harness.paths import WORK
 from harness.progress import log_progress
 
 NAME = "witness"
-GROUP = "group"
+GROUP, UNSYNCED = "group", "unsynced"
 TARGETS = {MEMORY: dict.fromkeys(CLIENTS, 0.8), DISK: {32: 1.8}, GROUP: dict.fromkeys(CLIENTS, 1.0)}
 """The lowest throughput with witnesses relative to another mode, by number of clients."""
 FAILOVER_TARGET, MEMORY_TARGET = 0.3, 100.0
 MEGABYTES, QUICK_MEGABYTES = 1024, 64
+_WITHOUT_SYNC = f"""\
+import os
+from {service.__name__} import main
+os.fdatasync = lambda handle: None
+raise SystemExit(main())
+"""
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
@@ -62,13 +70,20 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
         series = {
             mode: Series("1/s", tuple(rate for rate, _condition in found[count]), HIGHER)
             for mode, found in rates.items()
+            if count in found
         }
         conditions = [condition for _rate, condition in rates[WITNESS][count]]
         yield Result(f"{NAME}_commits_{count}", series[WITNESS], conditions, version, phases=series)
         for mode, targets in TARGETS.items():
-            ratios = tuple(a / b for a, b in zip(series[WITNESS].samples, series[mode].samples, strict=True))
-            name = f"{NAME}_over_{mode}_{count}"
-            yield Result(name, Series("1", ratios, HIGHER), conditions, version, targets.get(count))
+            ratios = _ratios(series[WITNESS], series[mode])
+            yield Result(f"{NAME}_over_{mode}_{count}", ratios, conditions, version, targets.get(count))
+        if UNSYNCED in series:
+            ratios = _ratios(series[UNSYNCED], series[MEMORY])
+            yield Result(f"{NAME}_{UNSYNCED}_over_{MEMORY}_{count}", ratios, conditions, version)
+
+
+def _ratios(series: Series, base: Series) -> Series:
+    return Series("1", tuple(a / b for a, b in zip(series.samples, base.samples, strict=True)), HIGHER)
 
 
 def _switch(cluster: Cluster, acknowledgement: str) -> Cluster:
@@ -94,7 +109,7 @@ def _throughput(cluster: Cluster, runs: int, seconds: float, into: dict[str, Sam
     primary, others = _primary(disk)
 
     def measure(mode: str) -> None:
-        for count in CLIENTS:
+        for count in (1,) if mode == UNSYNCED else CLIENTS:
             with closing(Members(cluster.access.members, cluster.access.admin)) as pool:
                 Switch(pool, primary.name, others).wait_for_replicas()
             with Clients(primary.host, primary.replication_port, cluster.access.writer, count) as clients:
@@ -105,13 +120,14 @@ def _throughput(cluster: Cluster, runs: int, seconds: float, into: dict[str, Sam
             log_progress(f"{NAME} {mode} {count}: {rate:.0f}/s")
 
     with bench_table(disk, primary):
-        for _number, mode in alternating((MEMORY, DISK, WITNESS), runs):
-            _switch(cluster, WITNESS if mode == WITNESS else DISK)
-            if mode != MEMORY:
-                measure(mode)
-                continue
-            with switched(disk, primary.name, others) as switch:
-                switch.to(next(each for each in MODES if each.name == MEMORY))
+        for _number, mode in alternating((DISK, MEMORY, WITNESS, UNSYNCED), runs):
+            _switch(cluster, WITNESS if mode in (WITNESS, UNSYNCED) else DISK)
+            with ExitStack() as stack:
+                if mode == MEMORY:
+                    switch = stack.enter_context(switched(disk, primary.name, others))
+                    switch.to(next(each for each in MODES if each.name == MEMORY))
+                elif mode == UNSYNCED:
+                    stack.enter_context(witnesses.wrapped(cluster.hosts, others, _WITHOUT_SYNC))
                 measure(mode)
 
 

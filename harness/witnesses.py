@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator
+import shlex
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import WITNESS
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import config
 
 from harness import manager
 from harness.cluster import Cluster
+from harness.hosts import Hosts
 from harness.playbooks import Playbooks
 
 UNIT = "lossless-mysql-ha-witness"
@@ -18,6 +21,7 @@ DIRECTORY = "/var/lib/lossless-mysql-ha-witness"
 WITNESS_HOST = manager.APPLICATION_HOST
 HOST, SIDECAR = "host", "sidecar"
 """The layouts: a witness on ``WITNESS_HOST``, or one beside each database server."""
+_DROP_IN = f"/etc/systemd/system/{UNIT}.service.d"
 
 
 def acknowledging(cluster: Cluster, acknowledgement: str) -> Cluster:
@@ -46,3 +50,23 @@ def deployed(
         Playbooks(directory, None, **managers).run("site")
         if layout == HOST:
             cluster.hosts.run(WITNESS_HOST, "systemctl", "disable", "--now", UNIT)
+
+
+@contextmanager
+def wrapped(hosts: Hosts, names: Sequence[str], script: str, *arguments: str) -> Iterator[None]:
+    """Restart the witnesses on these hosts through a Python script, and restart them as deployed after the block.
+
+    :param script: its source. It receives ``arguments``, followed by those of the service.
+    """
+    reload = f"systemctl daemon-reload; systemctl restart {UNIT}"
+    command = shlex.join(["/usr/bin/python3", f"{_DROP_IN}/wrapper.py", *arguments, "--config", config.PATH])
+    try:
+        for name in names:
+            hosts.run(name, "mkdir", "-p", _DROP_IN)
+            hosts.put(name, _DROP_IN, "wrapper.py", script)
+            hosts.put(name, _DROP_IN, "wrapper.conf", f"[Service]\nExecStart=\nExecStart={command}\n")
+            hosts.run(name, "sh", "-ec", f"chmod 644 {_DROP_IN}/*; {reload}")
+        yield
+    finally:
+        for name in names:
+            hosts.run(name, "sh", "-ec", f"rm -rf {_DROP_IN}; {reload}")

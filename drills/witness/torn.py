@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.executed import executed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import config, orders
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import orders
 
 from drills.comeback.judge import Check, check
 from drills.unattended import judge
@@ -20,11 +20,11 @@ from drills.witness import slow_disk
 from drills.witness.cases import HEALTHY_WITHIN
 from drills.witness.stage import Stage
 from harness.manager import manager_paused
-from harness.witnesses import DIRECTORY, UNIT, WITNESS_HOST
+from harness.witnesses import DIRECTORY, WITNESS_HOST, wrapped
 
 MUTANTS = (slow_disk.ACKNOWLEDGES_FIRST,)
 WITHIN = 10.0
-_DROP_IN, _RECORD = f"/etc/systemd/system/{UNIT}.service.d", f"{DIRECTORY}/synced"
+_RECORD = f"{DIRECTORY}/synced"
 _IN_FLIGHT = 0.2
 """Seconds in which the primary has committed what was acknowledged before the kill."""
 
@@ -81,13 +81,9 @@ def _witness(stage: Stage) -> Iterator[Session]:
 
 @contextmanager
 def _slow_disk(stage: Stage) -> Iterator[None]:
-    hosts, reload = stage.cluster.hosts, f"systemctl daemon-reload; systemctl restart {UNIT}"
-    command = f"/usr/bin/python3 {_DROP_IN}/slow_disk.py {_RECORD} '{stage.options.mutant}' --config {config.PATH}"
-    stage.run(WITNESS_HOST, "mkdir", "-p", _DROP_IN)
+    script = Path(slow_disk.__file__).read_text()
     try:
-        hosts.put(WITNESS_HOST, _DROP_IN, "slow_disk.py", Path(slow_disk.__file__).read_text())
-        hosts.put(WITNESS_HOST, _DROP_IN, "drill.conf", f"[Service]\nExecStart=\nExecStart={command}\n")
-        stage.run(WITNESS_HOST, "sh", "-ec", f"chmod 644 {_DROP_IN}/*; {reload}")
-        yield
+        with wrapped(stage.cluster.hosts, [WITNESS_HOST], script, _RECORD, stage.options.mutant):
+            yield
     finally:
-        stage.run(WITNESS_HOST, "sh", "-ec", f"rm -rf {_DROP_IN} {_RECORD}; {reload}")
+        stage.run(WITNESS_HOST, "rm", "-f", _RECORD)
