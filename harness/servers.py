@@ -23,11 +23,15 @@ _APPLY_SECONDS = 60
 
 @dataclass(frozen=True)
 class Servers:
-    """``group``: they form an InnoDB Cluster. Queries raise LabError if the server does not answer."""
+    """Queries raise LabError if the server does not answer.
+
+    ``group``: they form an InnoDB Cluster. ``witnesses``: how many witness hosts acknowledge as well.
+    """
 
     hosts: Hosts
     names: Sequence[str]
     group: bool = False
+    witnesses: int = 0
 
     def rows(self, name: str, statement: str) -> list[list[str]]:
         return [[field.strip() for field in line.split("\t")] for line in self.hosts.sql(name, statement).splitlines()]
@@ -70,9 +74,9 @@ class Servers:
             clients = dict(self.rows(primary, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_%'"))
         except (HarnessError, LabError) as error:
             return [str(error)]
-        count = clients.get("Rpl_semi_sync_source_clients", "0")
-        if int(count) != len(replicas) or clients.get("Rpl_semi_sync_source_status") != "ON":
-            found.append(f"semi-sync is off, or has {count} of {len(replicas)} replicas")
+        count, expected = clients.get("Rpl_semi_sync_source_clients", "0"), len(replicas) + self.witnesses
+        if int(count) != expected or clients.get("Rpl_semi_sync_source_status") != "ON":
+            found.append(f"semi-sync is off, or has {count} of {expected} replicas")
         return found
 
     def addresses(self, name: str) -> set[str]:

@@ -2,7 +2,8 @@
 """Every playbook against both topologies: it does its work, or it refuses in its first play and names the right one.
 
 Each topology is deployed on spare hosts of its own, so the lab's cluster is not changed. The cases build on each other
-in the order in which they are defined. ``-k semi_sync`` or ``-k innodb_cluster-`` selects one topology.
+in the order in which they are defined. Semi-sync runs twice: without witnesses, and with sidecars and a witness host.
+``-k semi_sync``, ``-k witnesses`` or ``-k innodb_cluster-`` selects one of the three.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from . import playbooks
 
 pytestmark = pytest.mark.long
 
+WITNESSES = "witnesses"
 MANAGER = "lossless-mysql-ha-manager"
 ORDERS = "SELECT COUNT(*) FROM shop.orders"
 STARTED = "systemctl show -P ExecMainStartTimestampMonotonic mysql"
@@ -34,7 +36,8 @@ CASES = {}
 class Stage:
     """Three members, a fourth empty host, a control host, and one host for the application and the backups."""
 
-    def __init__(self, topology, place):
+    def __init__(self, layout, place):
+        topology, self.has_witnesses = GROUP if layout == GROUP else SEMI_SYNC, layout == WITNESSES
         self.topology, self.is_group, self.place, self.hosts = topology, topology == GROUP, place, Hosts()
         self.cluster = cluster = SecondCluster(self.hosts, "orders", 4)
         groups = cluster.inventory["children"]
@@ -42,6 +45,9 @@ class Stage:
         groups["mysql_haproxy"] = {"hosts": {} if self.is_group else dict.fromkeys(groups["mysql_backup"]["hosts"])}
         groups["mysql"]["vars"] = {"mysql_ha_innodb_cluster": self.is_group}
         cluster.inventory["vars"].update(mysql_ha_lab_secrets=str(place), drill_large_transactions=[])
+        if self.has_witnesses:
+            groups["mysql_witness"] = {"hosts": dict.fromkeys(groups["mysql_control"]["hosts"])}
+            cluster.inventory["vars"]["mysql_ha_acknowledgement"] = "witness"
         for key in () if self.is_group else ("mysql_ha_group_password", "mysql_ha_router_password"):
             cluster.passwords.pop(key, None)
             cluster.inventory["vars"].pop(key, None)
@@ -63,7 +69,9 @@ class Stage:
 
     @property
     def servers(self):
-        return Servers(self.hosts, [self.lab_name[name] for name in self.members], self.is_group)
+        return Servers(
+            self.hosts, [self.lab_name[name] for name in self.members], self.is_group, int(self.has_witnesses)
+        )
 
     @property
     def primary(self):
@@ -359,7 +367,7 @@ def restore_cluster(stage):
 CASES["dissolve_cluster"] = None
 
 
-@pytest.fixture(scope="module", params=[GROUP, SEMI_SYNC])
+@pytest.fixture(scope="module", params=[GROUP, SEMI_SYNC, WITNESSES])
 def stage(request, tmp_path_factory):
     made = Stage(request.param, tmp_path_factory.mktemp(request.param))
     yield made
