@@ -108,27 +108,29 @@ def _throughput(cluster: Cluster, runs: int, seconds: float, into: dict[str, Sam
     disk = _switch(cluster, DISK)
     primary, others = _primary(disk)
 
-    def measure(mode: str) -> None:
-        for count in (1,) if mode == UNSYNCED else CLIENTS:
+    def measure(mode: str, count: int) -> None:
+        _switch(cluster, WITNESS if mode in (WITNESS, UNSYNCED) else DISK)
+        with ExitStack() as stack:
+            if mode == MEMORY:
+                switch = stack.enter_context(switched(disk, primary.name, others))
+                switch.to(next(each for each in MODES if each.name == MEMORY))
+            elif mode == UNSYNCED:
+                stack.enter_context(witnesses.wrapped(cluster.hosts, others, _WITHOUT_SYNC))
             with closing(Members(cluster.access.members, cluster.access.admin)) as pool:
                 Switch(pool, primary.name, others).wait_for_replicas()
             with Clients(primary.host, primary.replication_port, cluster.access.writer, count) as clients:
                 clients.insert(seconds / 3)
                 with Watch() as watch:
                     rate = clients.insert(seconds).throughput
-            into[mode].setdefault(count, []).append((rate, watch.condition))
-            log_progress(f"{NAME} {mode} {count}: {rate:.0f}/s")
+        into[mode].setdefault(count, []).append((rate, watch.condition))
+        log_progress(f"{NAME} {mode} {count}: {rate:.0f}/s")
 
     with bench_table(disk, primary):
-        for _number, mode in alternating((DISK, MEMORY, WITNESS, UNSYNCED), runs):
-            _switch(cluster, WITNESS if mode in (WITNESS, UNSYNCED) else DISK)
-            with ExitStack() as stack:
-                if mode == MEMORY:
-                    switch = stack.enter_context(switched(disk, primary.name, others))
-                    switch.to(next(each for each in MODES if each.name == MEMORY))
-                elif mode == UNSYNCED:
-                    stack.enter_context(witnesses.wrapped(cluster.hosts, others, _WITHOUT_SYNC))
-                measure(mode)
+        # One number of clients at a time: the two samples of a ratio are adjacent, and none follows a heavier load.
+        for count in CLIENTS:
+            modes = (DISK, MEMORY, WITNESS, UNSYNCED) if count == 1 else (DISK, MEMORY, WITNESS)
+            for _number, mode in alternating(modes, runs):
+                measure(mode, count)
 
 
 def _failover(cluster: Cluster, runs: int, version: str) -> Result:
