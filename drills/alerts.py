@@ -93,11 +93,14 @@ class _Stage:
         self.fired: set[str] = set()
         self._token = secrets.token_hex()
         self._ports = _free_port(), _free_port()
+        # An earlier round's alerts and history must not count.
+        for name in ("data", "state", "journal"):
+            shutil.rmtree(_PLACE / name, ignore_errors=True)
         backups = stack.enter_context(http.server.HTTPServer((_LOCALHOST, 0), _BackupHost))
         threading.Thread(target=backups.serve_forever, daemon=True).start()
         stack.callback(backups.shutdown)
         deaf = stack.enter_context(socket.create_server((_LOCALHOST, 0))).getsockname()[1]
-        config = self._manager_config(cluster.access, backups.server_port, deaf)
+        config = self._manager_config(cluster, backups.server_port, deaf)
         stack.callback((_PLACE / "manager.json").unlink)
         self.manager = stack.enter_context(
             _process("manager", sys.executable, "-m", service.__name__, "--config", config)
@@ -113,12 +116,14 @@ class _Stage:
         options.append(f"--web.listen-address={_LOCALHOST}:{self._ports[1]}")
         stack.enter_context(_process("prometheus", prometheus.program("prometheus"), *options))
 
-    def _manager_config(self, reach: access.Access, backups: int, deaf: int) -> str:
-        given = ("name", "host", "port", "replication_port")
+    def _manager_config(self, lab: Cluster, backups: int, deaf: int) -> str:
+        reach, term = lab.access, lab.primary().term
+        members = (*reach.members, *(term.witnesses if term else ()))
+        given = ("name", "host", "port", "replication_port", "witness")
         hook = {"name": "deaf", "url": f"http://{_LOCALHOST}:{deaf}/", "timeout": _HOOK_SECONDS, "attempts": 5}
         cluster = {
             "name": reach.cluster,
-            "members": [{key: getattr(each, key) for key in given} for each in reach.members],
+            "members": [{key: getattr(each, key) for key in given} for each in members],
             "user": reach.admin.user,
             "password": reach.admin.password,
             "ca": reach.ca,
