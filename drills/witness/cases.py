@@ -25,6 +25,8 @@ TITLES = {
     "stranger": "A witness that lost its files is not counted until it is registered again",
     "durable": "After each power cut the witness has every acknowledged transaction",
     "readable": "mysqlbinlog reads the witness's files",
+    "full": "A witness whose disk is full says so",
+    "blocked": "No commit is acknowledged while every witness that could is full",
     "round": "The case ran to completion",
 }
 HEALTHY_WITHIN = 120.0
@@ -53,7 +55,7 @@ def lost(stage: Stage) -> list[Check]:
     name, began = stage.witness_hosts[0], time.time()
     with stage.witness_down(name):
         stage.write(300)
-        checks = [judge.pause(stage.longest_pause(began), PAUSE_BOUND), _reported(stage, name)]
+        checks = [judge.pause(stage.longest_pause(began), PAUSE_BOUND), reported(stage, name)]
         known = [entry["id"] for entry in stage.manager.history()]
         stage.inject(KILLED, stage.first.name)
         time.sleep(REFUSES_FOR)
@@ -84,7 +86,7 @@ def _failover(stage: Stage, known: list[str], fetches: bool) -> list[Check]:
     return checks + [check("fetched", [], "; ".join(notes), seen=bool(notes))] * fetches
 
 
-def _reported(stage: Stage, name: str) -> Check:
+def reported(stage: Stage, name: str) -> Check:
     def reasons() -> list[str]:
         failover = stage.manager.status()["failover"]
         return [reason for reason in (*failover["obstacles"], *failover["risks"]) if name in reason]

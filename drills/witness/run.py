@@ -15,7 +15,7 @@ from drills.ledger import check_ledger
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from drills.unattended.judge import rows
-from drills.witness import cases, torn
+from drills.witness import cases, disk_full, torn
 from drills.witness.stage import Options, Stage
 from harness import manager, witnesses
 from harness.access import Endpoint
@@ -42,6 +42,7 @@ class Drill:
 DRILLS = {
     "witness_only_has_it": Drill("The primary dies while only witnesses have its last commits", cases.only_has_it),
     "witness_lost": Drill("A witness dies, then the primary; later a witness loses its files", cases.lost),
+    "witness_disk_full": Drill("The disks of the witnesses fill up, and are freed", disk_full.disk_full, direct=True),
     "witness_torn": Drill("Power cuts on a witness that alone acknowledges", torn.torn, (HOST,), torn.MUTANTS, True),
 }
 

@@ -1,0 +1,70 @@
+"""The disks of the witnesses fill up, first one and then all, and are freed again."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness.receiver import DISK_FULL
+
+from drills.comeback.judge import Check, check
+from drills.read_replicas.stage import eventually
+from drills.unattended import judge
+from drills.witness.cases import HEALTHY_WITHIN, PAUSE_BOUND, reported
+from drills.witness.stage import Stage
+from harness.manager import manager_paused
+from harness.witnesses import DIRECTORY
+
+_COPY, _FILLER = f"{DIRECTORY}.copy", f"{DIRECTORY}/filler"
+_BLOCKED_FOR = 3.0
+
+
+def disk_full(stage: Stage) -> list[Check]:
+    first, *others = stage.witness_hosts
+    with ExitStack() as disks:
+        for name in stage.witness_hosts:
+            disks.enter_context(_small_disk(stage, name))
+        began = time.time()
+        checks = [_fill(stage, first), judge.pause(stage.longest_pause(began), PAUSE_BOUND), reported(stage, first)]
+        with manager_paused(stage.cluster), stage.replicas_cut_off():
+            checks += [_fill(stage, name) for name in others]
+            time.sleep(1.0)  # for commits that were acknowledged before
+            since = time.time()
+            time.sleep(_BLOCKED_FOR)
+            passed = len(stage.writer.acknowledged(stage.first.server_uuid, since))
+            checks.append(check("blocked", [f"{passed} commits"] * bool(passed), f"for {_BLOCKED_FOR:g} s"))
+            for name in stage.witness_hosts:
+                stage.run(name, "rm", _FILLER)
+            stage.over()
+            checks.append(judge.writes(stage.wait_for_writes(HEALTHY_WITHIN)))
+    return [*checks, judge.whole(stage.wait_until_healthy(HEALTHY_WITHIN))]
+
+
+def _fill(stage: Stage, name: str) -> Check:
+    """Fill the disk, and wait until the witness has used up the space that its last file had reserved."""
+
+    def error() -> tuple[int, str]:
+        stage.run(name, "sh", "-c", f"cat /dev/zero >> {_FILLER} || true")
+        receiver = stage.witness(stage.cluster.observe()[0], name).receiver
+        return (receiver.error_number, receiver.error) if receiver else (0, "")
+
+    number, message = eventually(error, lambda found: found[0] == DISK_FULL)
+    return check("full", [], f"{name}: {message}", seen=number == DISK_FULL)
+
+
+@contextmanager
+def _small_disk(stage: Stage, name: str) -> Iterator[None]:
+    """Move the witness's files to a file system of their own, and back afterwards."""
+
+    def move(change: str) -> None:
+        script = f"cp -a {DIRECTORY} {_COPY}; find {DIRECTORY} -mindepth 1 -delete; {change}"
+        with stage.witness_down(name):
+            stage.run(name, "sh", "-ec", f"{script}; cp -a {_COPY}/. {DIRECTORY}; rm -r {_COPY}")
+
+    move(f"mount -t tmpfs -o size=64m tmpfs {DIRECTORY}")
+    try:
+        yield
+    finally:
+        stage.run(name, "rm", "-f", _FILLER)
+        move(f"umount {DIRECTORY}")
