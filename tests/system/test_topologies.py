@@ -37,7 +37,7 @@ class Stage:
     """Three members, a fourth empty host, a control host, and one host for the application and the backups."""
 
     def __init__(self, layout, place):
-        topology, self.has_witnesses = GROUP if layout == GROUP else SEMI_SYNC, layout == WITNESSES
+        topology = GROUP if layout == GROUP else SEMI_SYNC
         self.topology, self.is_group, self.place, self.hosts = topology, topology == GROUP, place, Hosts()
         self.cluster = cluster = SecondCluster(self.hosts, "orders", 4)
         groups = cluster.inventory["children"]
@@ -45,8 +45,9 @@ class Stage:
         groups["mysql_haproxy"] = {"hosts": {} if self.is_group else dict.fromkeys(groups["mysql_backup"]["hosts"])}
         groups["mysql"]["vars"] = {"mysql_ha_innodb_cluster": self.is_group}
         cluster.inventory["vars"].update(mysql_ha_lab_secrets=str(place), drill_large_transactions=[])
-        if self.has_witnesses:
-            groups["mysql_witness"] = {"hosts": dict.fromkeys(groups["mysql_control"]["hosts"])}
+        self.witnesses = list(groups["mysql_control"]["hosts"]) if layout == WITNESSES else []
+        if self.witnesses:
+            groups["mysql_witness"] = {"hosts": dict.fromkeys(self.witnesses)}
             cluster.inventory["vars"]["mysql_ha_acknowledgement"] = "witness"
         for key in () if self.is_group else ("mysql_ha_group_password", "mysql_ha_router_password"):
             cluster.passwords.pop(key, None)
@@ -69,9 +70,7 @@ class Stage:
 
     @property
     def servers(self):
-        return Servers(
-            self.hosts, [self.lab_name[name] for name in self.members], self.is_group, int(self.has_witnesses)
-        )
+        return Servers(self.hosts, [self.lab_name[name] for name in self.members], self.is_group, len(self.witnesses))
 
     @property
     def primary(self):
@@ -175,7 +174,7 @@ def replace_server(stage):
     stage.run("replace_server", mysql_ha_old=old, mysql_ha_new=new)
     del stage.members[old]
     assert new in stage.manager_config() and old not in stage.manager_config()
-    assert sorted(stage.run("status").report["topology"]["servers"]) == sorted(stage.members)
+    assert sorted(stage.run("status").report["topology"]["servers"]) == sorted([*stage.members, *stage.witnesses])
 
 
 @case
@@ -198,7 +197,7 @@ def change_passwords(stage):
         "SELECT User FROM mysql.user WHERE User REGEXP '^(lossless|mysql_innodb)_' AND Host = '%'"
     ).split()
     # This includes the accounts of the member that was replaced.
-    assert sum(user[-1].isdigit() for user in users) == (8 if stage.is_group else 4)
+    assert sum(user[-1].isdigit() for user in users) == (8 if stage.is_group else 4) + len(stage.witnesses)
     for user in set(users) - {"lossless_drill"}:
         key = f"mysql_ha_{'replication' if user[-1].isdigit() else user.removeprefix('lossless_')}_password"
         for member in stage.members:
