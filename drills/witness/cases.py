@@ -55,7 +55,7 @@ def lost(stage: Stage) -> list[Check]:
     name, began = stage.witness_hosts[0], time.time()
     with stage.witness_down(name):
         stage.write(300)
-        checks = [judge.pause(stage.longest_pause(began), PAUSE_BOUND), reported(stage, name)]
+        checks = [judge.pause(stage.longest_pause(began), PAUSE_BOUND), _reported(stage, name)]
         known = [entry["id"] for entry in stage.manager.history()]
         stage.inject(KILLED, stage.first.name)
         time.sleep(REFUSES_FOR)
@@ -86,7 +86,7 @@ def _failover(stage: Stage, known: list[str], fetches: bool) -> list[Check]:
     return checks + [check("fetched", [], "; ".join(notes), seen=bool(notes))] * fetches
 
 
-def reported(stage: Stage, name: str) -> Check:
+def _reported(stage: Stage, name: str) -> Check:
     def reasons() -> list[str]:
         failover = stage.manager.status()["failover"]
         return [reason for reason in (*failover["obstacles"], *failover["risks"]) if name in reason]

@@ -6,18 +6,18 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness.receiver import DISK_FULL
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, WITNESS_FULL
 
 from drills.comeback.judge import Check, check
 from drills.read_replicas.stage import eventually
 from drills.unattended import judge
-from drills.witness.cases import HEALTHY_WITHIN, PAUSE_BOUND, reported
+from drills.witness.cases import HEALTHY_WITHIN, PAUSE_BOUND
 from drills.witness.stage import Stage
-from harness.manager import manager_paused
-from harness.witnesses import DIRECTORY
+from harness.manager import CONTROL_HOST, manager_paused
+from harness.witnesses import DIRECTORY, WITNESS_HOST
 
 _COPY, _FILLER = f"{DIRECTORY}.copy", f"{DIRECTORY}/filler"
-_BLOCKED_FOR = 3.0
+_BLOCKED_FOR = 6.0
 
 
 def disk_full(stage: Stage) -> list[Check]:
@@ -26,8 +26,12 @@ def disk_full(stage: Stage) -> list[Check]:
         for name in stage.witness_hosts:
             disks.enter_context(_small_disk(stage, name))
         began = time.time()
-        checks = [_fill(stage, first), judge.pause(stage.longest_pause(began), PAUSE_BOUND), reported(stage, first)]
-        with manager_paused(stage.cluster), stage.replicas_cut_off():
+        checks = [_fill(stage, first), judge.pause(stage.longest_pause(began), PAUSE_BOUND), _reported(stage, first)]
+        with ExitStack() as faults:
+            if first == WITNESS_HOST:
+                # The replicas acknowledge too. The manager would answer their partition with a failover.
+                faults.enter_context(manager_paused(stage.cluster))
+                faults.enter_context(stage.replicas_cut_off())
             checks += [_fill(stage, name) for name in others]
             time.sleep(1.0)  # for commits that were acknowledged before
             since = time.time()
@@ -49,8 +53,22 @@ def _fill(stage: Stage, name: str) -> Check:
         receiver = stage.witness(stage.cluster.observe()[0], name).receiver
         return (receiver.error_number, receiver.error) if receiver else (0, "")
 
-    number, message = eventually(error, lambda found: found[0] == DISK_FULL)
-    return check("full", [], f"{name}: {message}", seen=number == DISK_FULL)
+    number, message = eventually(error, lambda found: found[0] == WITNESS_FULL)
+    return check("full", [], f"{name}: {message}", seen=number == WITNESS_FULL)
+
+
+def _reported(stage: Stage, name: str) -> Check:
+    """Check that ``mysql-ha status`` gives the cause, and that the manager lets the witness keep trying."""
+
+    def lines() -> list[str]:
+        status = " ".join(stage.cluster.hosts.run(CONTROL_HOST, "mysql-ha", "status", check=False).split())
+        return [each for each in status.split(". ") if name in each and "No space left" in each]
+
+    found = eventually(lines, bool, 30.0)
+    time.sleep(_BLOCKED_FOR)
+    receiver = stage.witness(stage.cluster.observe()[0], name).receiver
+    wrong = [] if receiver and receiver.state == CONNECTING else ["it was stopped, and cannot resume by itself"]
+    return check("reported", wrong, "with the cause", seen=bool(found))
 
 
 @contextmanager

@@ -18,6 +18,7 @@ from ..replication.member import Request
 from ..replication.run import Report
 from ..replication.situation import DesiredState
 from ..replication.steps import WaitVerified
+from ..topology import witnesses
 from .config import ClusterConfig
 from .history import History
 from .policy import DONE, FAILED, MAINTENANCE, REFUSED, RUNNING
@@ -68,7 +69,11 @@ def is_due(config: ClusterConfig, request: Request) -> str:
     report = run_operation(config, request, check_only=True)
     if any(step["step"] == WaitVerified.__name__ for step in report.steps):
         return "its consistency check against the primary after the rewind is still running"
-    return "" if report.changed else "nothing is left to do"
+    if report.changed:
+        return ""
+    state = report.before.state(request.member)
+    problem = state and (state.full_sidecar or witnesses.sidecar_problem(state))
+    return problem or "nothing is left to do"
 
 
 IsDue = Callable[[ClusterConfig, Request], str]

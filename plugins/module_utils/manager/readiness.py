@@ -282,7 +282,7 @@ def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str)
     samples = [mark.answer for mark in answering.values() if isinstance(mark.answer, Sample)]
     down = sorted(each.name for each in samples if each.server_uuid in sidecars and not each.replica_enabled)
     if len(answering) - len(down) < required:
-        yield f"the sidecar witness of {', '.join(down)} is down or stopped, and a failover must reach it"
+        yield f"the sidecar witness of {', '.join(down)} is down, stopped or full, and a failover needs it"
         return
     left = len(answering) - len(unhealthy) - 1
     if left < (1 if lower_k == TO_REMAINING else term.k):

@@ -475,7 +475,8 @@ class Planner:
 
     def _acknowledge(self, states: Iterable[ServerState]) -> Optional[Decision]:
         for state in states:
-            if not self._replicates_from_primary(state) or state.silent_sidecar:
+            # A full sidecar could be stopped, but not started again.
+            if not self._replicates_from_primary(state) or state.silent_sidecar or state.full_sidecar:
                 continue
             sidecar = state.recorded_sidecar
             misplaced = not state.semi_sync.by_sidecar if state.uses_sidecar else bool(sidecar and sidecar.receiver)

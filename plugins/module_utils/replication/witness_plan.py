@@ -107,6 +107,8 @@ def warnings(replicas: Sequence[ServerState], primary: ServerState, *, can_begin
                 f"{state.sidecar.message}. Install or start it with the playbook lossless.mysql_ha.site, and allow"
                 " mysql_ha_witness_port in the firewall, then run again"
             )
+        if state.full_sidecar:
+            yield f"the sidecar witness of {state.name} acknowledges again once it has space: {state.full_sidecar}"
         if state.witness and not can_begin and not state.follows(primary.server_uuid):
             yield (
                 f"the witness {state.name} cannot begin while a semi-sync replica is unreachable. Bring that back or"

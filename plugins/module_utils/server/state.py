@@ -21,6 +21,9 @@ DISK, MEMORY, WITNESS = "disk", "memory", "witness"
 ACKNOWLEDGEMENTS = (DISK, MEMORY, WITNESS)
 """Where a database server's acknowledgement is durable: in its relay log, in its memory, or in its sidecar witness."""
 
+WITNESS_FULL = 1021
+"""The receiver error of a witness whose disk is full, or which has reached its size limit: MySQL's ER_DISK_FULL."""
+
 MIGRATION_CHANNEL = "migration"
 """The channel on which a member replicates from a server outside the inventory, before the cutover."""
 
@@ -336,6 +339,14 @@ class ServerState:
         """Return why the sidecar witness in ``own_entry`` could not be read. It may be acknowledging."""
         entry = self.own_entry
         return self.sidecar if entry and entry.sidecar_port and isinstance(self.sidecar, NoAnswer) else None
+
+    @property
+    def full_sidecar(self) -> str:
+        """Return the error of a sidecar witness that waits for space, and then acknowledges again by itself."""
+        receiver = self.recorded_sidecar.receiver if self.recorded_sidecar else None
+        if receiver is None or not (self.uses_sidecar and self.semi_sync.by_sidecar):
+            return ""
+        return receiver.error if (receiver.state, receiver.error_number) == (CONNECTING, WITNESS_FULL) else ""
 
     @property
     def uses_sidecar(self) -> bool:

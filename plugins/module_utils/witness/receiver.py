@@ -17,7 +17,7 @@ from ..binlog import stream_protocol as protocol
 from ..binlog.stream_relay import RelayCopier
 from ..errors import HaError
 from ..server.session import PROGRAM, Login, Session
-from ..server.state import CONNECTING, OFF, ON
+from ..server.state import CONNECTING, OFF, ON, WITNESS_FULL
 from ..service_log import INFO, WARNING, log
 from .config import Config
 from .orders import Source, set_running
@@ -26,7 +26,7 @@ from .tail import Tail
 CONNECT_TIMEOUT = 4.0
 SILENCE = 8.0
 """Seconds without data after which the source counts as gone: the highest replica_net_timeout that a lease allows."""
-DISK_FULL, DISK_ERROR, SOURCE_REFUSED, LOST = 1021, 1026, 1236, 2013
+DISK_ERROR, SOURCE_REFUSED, LOST = 1026, 1236, 2013
 """MySQL's error numbers for these causes."""
 _BUFFER = 2 << 20
 """Holds any event that the copier does not pass on in pieces."""
@@ -201,7 +201,7 @@ class Receiver(threading.Thread):
             except OSError as error:
                 full = error.errno in (errno.ENOSPC, errno.EDQUOT)
                 message = f"cannot write to {self._tail.directory}: {error.strerror}"
-                raise _Failure(DISK_FULL if full else DISK_ERROR, message, fatal=not full) from error
+                raise _Failure(WITNESS_FULL if full else DISK_ERROR, message, fatal=not full) from error
             finally:
                 self._socket, self._progress.queueing, self._progress.queueing_since = None, "", 0.0
                 with contextlib.suppress(OSError):
@@ -212,7 +212,7 @@ class Receiver(threading.Thread):
         # The last file is never deleted, so it alone must not stop the witness.
         if view.size >= self._config.max_size and len(view.files) > 1:
             raise _Failure(
-                DISK_FULL, "the witness has reached witness_max_size, because a replica lacks what it stores"
+                WITNESS_FULL, "the witness has reached witness_max_size, because a replica lacks what it stores"
             )
 
     def _connect(self) -> tuple[socket.socket, Source, str]:

@@ -15,12 +15,11 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import schema
 from ..server.session import PROGRAM, Session
-from ..server.state import OFF, ON
+from ..server.state import OFF, ON, WITNESS_FULL
 from ..server.witness import SIDECAR_LOCK
 from ..service_log import WARNING, log
 from .core import Witness
 from .orders import Source
-from .receiver import DISK_FULL
 
 POLL_EVERY = 0.5
 WITHIN = 2.0
@@ -65,7 +64,7 @@ class Retention(threading.Thread):
         if witness.orders.source is None and server not in self._sessions:
             return
         witness.waits_for = (server[0],)
-        acknowledges = progress.state != OFF and progress.semi_sync and progress.error_number != DISK_FULL
+        acknowledges = progress.state != OFF and progress.semi_sync and progress.error_number != WITNESS_FULL
         self._session(server).execute(_HOLD_LOCK if acknowledges else _RELEASE_LOCK, within=WITHIN)
         view = witness.tail.view
         if len(view.files) > 1:

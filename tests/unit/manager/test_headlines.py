@@ -386,6 +386,15 @@ def test_stopped_replica_gets_grace_period_before_advice() -> None:
     )
 
 
+def test_witness_that_keeps_trying_is_shown_with_its_error() -> None:
+    scene = Scene()
+    status = scene.status()
+    status["members"]["db3"].update(witness=True, receiver="CONNECTING", message="No space left on device")
+    found = "\n".join(severity.assess("ledger", status, scene.clock).why)
+    assert "The witness db3 is not receiving, and keeps trying: No space left on device." in found
+    assert "lossless.mysql_ha.site" not in found
+
+
 def test_outage_start_and_escalation_are_shown() -> None:
     assert "This becomes CRITICAL" in why(read_only)
     assert "It has not recovered automatically" in why(lambda s: read_only(s, 40))

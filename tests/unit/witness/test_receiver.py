@@ -92,7 +92,7 @@ def test_all_that_has_arrived_shares_one_sync(config, monkeypatch):
 
 @pytest.mark.parametrize(
     ("error", "number", "state"),
-    [(errno.EIO, receiver.DISK_ERROR, OFF), (errno.ENOSPC, receiver.DISK_FULL, CONNECTING)],
+    [(errno.EIO, receiver.DISK_ERROR, OFF), (errno.ENOSPC, receiver.WITNESS_FULL, CONNECTING)],
 )
 def test_failed_sync_ends_the_acknowledgements(config, monkeypatch, error, number, state):
     acknowledged, received, progress = receive(config, monkeypatch, Disk(4, error), lambda: 50)
@@ -108,4 +108,4 @@ def test_size_limit_ends_the_acknowledgements(config, monkeypatch, burst):
     acknowledged, received, progress = receive(small, monkeypatch, Disk(), lambda: burst, file_size=1000)
     assert gtids(1) <= received < gtids(10)
     assert gtids(len(acknowledged)) <= received
-    assert (progress.error_number, progress.state) == (receiver.DISK_FULL, CONNECTING)
+    assert (progress.error_number, progress.state) == (receiver.WITNESS_FULL, CONNECTING)

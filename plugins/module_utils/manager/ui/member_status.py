@@ -116,6 +116,8 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
             yield f"{role}{name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
         elif member.get("stuck"):
             yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
+        elif member.get("witness") and member.get("receiver") == "CONNECTING" and member.get("message"):
+            yield f"The witness {name} is not receiving{since}, and keeps trying: {member['message']}."
         elif lasted is not None and lasted < RECONNECT_GRACE_S:
             yield f"{name} is not replicating from the primary{since}" + (
                 ": its host is rejoining it automatically." if member.get("returning") else ": it may be reconnecting."
