@@ -141,7 +141,9 @@ class Stage:
 
     def record(self, server: str) -> judge.Record:
         ((term, k, proof, reason, members),) = self.servers.rows(server, _RECORD)
-        counted = (member["name"] for member in json.loads(members) if member["acknowledges"] and not member.get("out"))
+        # A record with witnesses has the key semi_sync instead.
+        in_service = (member for member in json.loads(members) if not member.get("out"))
+        counted = (member["name"] for member in in_service if member.get("semi_sync", member["acknowledges"]))
         return judge.Record(int(term), int(k), proof, reason, tuple(counted))
 
     def not_following(self) -> list[str]:
