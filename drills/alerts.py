@@ -95,7 +95,8 @@ class _Stage:
         self._ports = _free_port(), _free_port()
         # An earlier round's alerts and history must not count.
         for name in ("data", "state", "journal"):
-            shutil.rmtree(_PLACE / name, ignore_errors=True)
+            if (_PLACE / name).exists():
+                shutil.rmtree(_PLACE / name)
         backups = stack.enter_context(http.server.HTTPServer((_LOCALHOST, 0), _BackupHost))
         threading.Thread(target=backups.serve_forever, daemon=True).start()
         stack.callback(backups.shutdown)

@@ -17,7 +17,8 @@ from harness.manager import CONTROL_HOST, manager_paused
 from harness.witnesses import DIRECTORY, WITNESS_HOST
 
 _COPY, _FILLER = f"{DIRECTORY}.copy", f"{DIRECTORY}/filler"
-_BLOCKED_FOR = 6.0
+_OBSERVE_FOR = 6.0
+"""Seconds in which something must not happen: a commit, or a repair by the manager."""
 
 
 def disk_full(stage: Stage) -> list[Check]:
@@ -33,11 +34,11 @@ def disk_full(stage: Stage) -> list[Check]:
                 faults.enter_context(manager_paused(stage.cluster))
                 faults.enter_context(stage.replicas_cut_off())
             checks += [_fill(stage, name) for name in others]
-            time.sleep(1.0)  # for commits that were acknowledged before
             since = time.time()
-            time.sleep(_BLOCKED_FOR)
-            passed = len(stage.writer.acknowledged(stage.first.server_uuid, since))
-            checks.append(check("blocked", [f"{passed} commits"] * bool(passed), f"for {_BLOCKED_FOR:g} s"))
+            time.sleep(_OBSERVE_FOR)
+            acknowledged = stage.writer.acknowledged(stage.first.server_uuid, since)
+            passed = sum(line["started_wall"] > since for line in acknowledged)
+            checks.append(check("blocked", [f"{passed} commits"] * bool(passed), f"for {_OBSERVE_FOR:g} s"))
             for name in stage.witness_hosts:
                 stage.run(name, "rm", _FILLER)
             stage.over()
@@ -65,7 +66,7 @@ def _reported(stage: Stage, name: str) -> Check:
         return [each for each in status.split(". ") if name in each and "No space left" in each]
 
     found = eventually(lines, bool, 30.0)
-    time.sleep(_BLOCKED_FOR)
+    time.sleep(_OBSERVE_FOR)
     receiver = stage.witness(stage.cluster.observe()[0], name).receiver
     wrong = [] if receiver and receiver.state == CONNECTING else ["it was stopped, and cannot resume by itself"]
     return check("reported", wrong, "with the cause", seen=bool(found))

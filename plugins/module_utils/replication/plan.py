@@ -475,7 +475,7 @@ class Planner:
 
     def _acknowledge(self, states: Iterable[ServerState]) -> Optional[Decision]:
         for state in states:
-            # A full sidecar could be stopped, but not started again.
+            # A full sidecar resumes by itself. Restarting it needs a write, which fails on a full disk.
             if not self._replicates_from_primary(state) or state.silent_sidecar or state.full_sidecar:
                 continue
             sidecar = state.recorded_sidecar
