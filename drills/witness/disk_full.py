@@ -17,6 +17,8 @@ from harness.manager import CONTROL_HOST, manager_paused
 from harness.witnesses import DIRECTORY, WITNESS_HOST
 
 _COPY, _FILLER = f"{DIRECTORY}.copy", f"{DIRECTORY}/filler"
+_IN_FLIGHT = 1.0
+"""Seconds in which a commit that a witness had acknowledged before may still return."""
 _OBSERVE_FOR = 6.0
 """Seconds in which something must not happen: a commit, or a repair by the manager."""
 
@@ -37,7 +39,9 @@ def disk_full(stage: Stage) -> list[Check]:
             since = time.time()
             time.sleep(_OBSERVE_FOR)
             acknowledged = stage.writer.acknowledged(stage.first.server_uuid, since)
-            passed = sum(line["started_wall"] > since for line in acknowledged)
+            passed = sum(
+                line["started_wall"] > since or line["ended_wall"] > since + _IN_FLIGHT for line in acknowledged
+            )
             checks.append(check("blocked", [f"{passed} commits"] * bool(passed), f"for {_OBSERVE_FOR:g} s"))
             for name in stage.witness_hosts:
                 stage.run(name, "rm", _FILLER)
