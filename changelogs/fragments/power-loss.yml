@@ -8,3 +8,5 @@ bugfixes:
     refused with ``member_history_lost``. Syncing that was relaxed with ``SET GLOBAL`` before the outage makes it unproven.
   - server role - after a power loss that tore the binlog inside a transaction, MySQL counted that transaction as executed although it
     had rolled it back. The pre-start check now removes the torn tail.
+  - manager - a refused failover no longer waits for ``mysql-ha ack`` once its primary is healthy again, and the same refusal in a
+    later incident runs the hooks again.

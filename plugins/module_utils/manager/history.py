@@ -18,9 +18,14 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from .. import durable_file
 from ..durable_file import DurableFile
 from ..errors import HaError, defect
-from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, RUNNING, WITHDRAWAL, Attempt, Pause
+from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
 
 FILE = "history.jsonl"
+
+MANAGER = "the manager"
+"""The name recorded for automatic operations and acknowledgements."""
+
+HOOK_FAILED = "hook_failed"
 
 KEEP = 1000
 """Number of recoveries to retain. The file is compacted at startup, and when it holds twice as many."""
@@ -203,10 +208,24 @@ class History:
 
     def acknowledge_before(self, cluster: str, term: int, by: str) -> None:
         """Acknowledge the automatic recoveries that began in an earlier term. A write failure is ignored."""
+        self._acknowledge_where(cluster, by, lambda e: e["outcome"] != RUNNING and int(e.get("old_term") or 0) < term)
+
+    def acknowledge_refusals(self, cluster: str, primary_uuid: str) -> None:
+        """Acknowledge the refused automatic failovers from this primary. A write failure is ignored.
+
+        A failed hook is left to an operator: it would stop the next failover too, and no health check shows it.
+        """
+
+        def is_over(entry: Mapping[str, Any]) -> bool:
+            refused = entry["outcome"] == REFUSED and HOOK_FAILED not in (entry.get("codes") or ())
+            return refused and entry.get("old_primary_uuid") == primary_uuid
+
+        self._acknowledge_where(cluster, MANAGER, is_over)
+
+    def _acknowledge_where(self, cluster: str, by: str, matches: Callable[[Mapping[str, Any]], bool]) -> None:
         with self._lock:
             for entry in self._of_cluster.get(cluster, ()):
-                ended = entry["trigger"] == AUTOMATIC and entry["outcome"] != RUNNING
-                if ended and not entry.get("acknowledged") and int(entry.get("old_term") or 0) < term:
+                if entry["trigger"] == AUTOMATIC and not entry.get("acknowledged") and matches(entry):
                     self.note(entry["id"], acknowledged={"by": by, "at": self._clock()})
 
     def pause(self, clusters: Sequence[str], by: str, reason: str, until: Optional[float]) -> None:

@@ -19,7 +19,7 @@ from ..failover.run import fail_over, new_run_id
 from ..server.session import Session
 from . import hook_template, hooks
 from .config import APPROVE, ClusterConfig, Hook
-from .history import History
+from .history import HOOK_FAILED, MANAGER, History
 from .policy import (
     AUTOMATIC,
     FAILED,
@@ -227,7 +227,7 @@ class Recovery:
             self._before()
             report = self._do(self._config, request, self._journal_directory, begun["run_id"], silent)
         except HaError as error:
-            refused = isinstance(error, Refused) or error.code == "hook_failed"
+            refused = isinstance(error, Refused) or error.code == HOOK_FAILED
             yielded = error.code in LOCK_CODES
             self._end(**failure(error, REFUSED if refused else YIELDED if yielded else FAILED))
             raise
@@ -265,7 +265,10 @@ class Recovery:
             return False
         same = ("outcome", "codes", "trigger", "old_primary_uuid", "old_term")
         earlier = [e for e in self._history.entries(self._config.name, 2) if e["id"] != self._entry["id"]]
-        return bool(earlier) and all(earlier[0][key] == self._entry[key] for key in same)
+        # The manager acknowledges a refusal when the incident is over.
+        if not earlier or (earlier[0].get("acknowledged") or {}).get("by") == MANAGER:
+            return False
+        return all(earlier[0][key] == self._entry[key] for key in same)
 
     def _before(self) -> None:
         """Run the before hooks.
@@ -299,7 +302,7 @@ class Recovery:
 
 def _hook_failed(hook: Hook, message: str) -> HaError:
     return HaError(
-        "hook_failed",
+        HOOK_FAILED,
         f"cannot fail over: the hook {hook.name} has must_succeed set and failed: {message}",
         evidence={"hook": hook.name},
         next_step="Fix the hook, or the condition that it checks.",

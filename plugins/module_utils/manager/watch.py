@@ -35,7 +35,7 @@ from .connections import Links, Round, Target
 from .failover_connections import FailoverConnections
 from .full_check import FullChecks, RunCheck, run_full_check
 from .groups import Groups, explained
-from .history import History
+from .history import MANAGER, History
 from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, run_operation
 from .policy import Act, NoAction, Situation
 from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
@@ -63,9 +63,6 @@ JOURNALS_EVERY, JOURNALS_EVERY_WHEN_ILL = 60.0, 5.0
 unhealthy, unless it had completed the promotion.
 """
 
-MANAGER = "the manager"
-"""The requester recorded for automatic operations."""
-
 RESTORE = "restore_cluster"
 """The name under which the recoveries of an earlier timeline are acknowledged."""
 
@@ -87,6 +84,7 @@ class _Cluster:
         self.extra: Optional[float] = None
         self.last_asked = -1.0
         self.good_at: Optional[float] = None
+        self.check_refusals = True
         self.restarts = restarts.Restarts()
         self.resume: Optional[Mapping[str, Any]] = None
         self.journals_at = -math.inf
@@ -304,6 +302,11 @@ class Manager:
         now = self._wall()
         if found.verdict == verdict.HEALTHY:
             cluster.good_at = now
+            if cluster.check_refusals:
+                # A refusal changed nothing, so none needs an operator once its primary takes writes again.
+                cluster.check_refusals = False
+                done = self._journals.submit(self._history.acknowledge_refusals, config.name, found.primary_uuid)
+                done.add_done_callback(self._on_task_done)
         cluster.restarts = restarts.update(cluster.restarts, watched.term, tick.answers, found.primary, now)
         decision = self._decide(cluster, found, watched, now)
         self._publish(cluster, watched, found, decision, now)
@@ -631,6 +634,7 @@ class Manager:
             self._log(ERROR, f"{name}: {ended['outcome']}: {'; '.join(ended['refusal'])}")
         cluster = self._clusters.get(name)
         if cluster is not None:
+            cluster.check_refusals = True
             self._schedule_poll(cluster, self._clock())
 
     # --- the api ----------------------------------------------------------------------------------------------------
