@@ -18,7 +18,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, Request
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Report
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused, Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import api, auto_repair, service, watch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.auto_repair import HOST_GRACE
@@ -29,6 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason, Refusal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.service_runner import EXIT_CONFIG
@@ -511,6 +512,36 @@ def test_restore_acknowledges_a_failed_failover(site: Site, term: str, acknowled
     site.until(lambda: site.status()["term"] == int(term), "the new term")
     assert (site.manager.recoveries()[-1].get("acknowledged") or {}).get("by") == acknowledged_by
     assert bool(site.status()["failover"]["held_by"]) == (acknowledged_by is None)
+
+
+def refuse_until_primary_returns(site: Site, error: HaError) -> None:
+    site.failover.ends, known = error, len(site.manager.recoveries())
+    site.beating = False
+    site.peers[1].hold()
+    for number in (2, 3):
+        site.change(number, receiver="CONNECTING")
+    site.until(lambda: sum(e["outcome"] == "refused" for e in site.manager.recoveries()) > known, "the refusal")
+    assert not site.manager.recoveries()[0]["acknowledged"]
+    for number in (2, 3):
+        site.change(number, receiver="ON")
+    site.peers[1].go_on()
+    site.beating = True
+    site.wait_until_healthy()
+
+
+def test_a_refusal_ends_when_the_primary_returns_and_the_next_one_runs_the_hooks_again(site: Site) -> None:
+    cluster = dataclasses.replace(site.config.clusters[0], after=(Hook("page", ("/bin/true",), timeout=TIMEOUT),))
+    site.config = dataclasses.replace(site.config, clusters=(cluster,))
+    site.start()
+    site.wait_until_healthy()
+    refuse_until_primary_returns(site, HaError("hook_failed", "the hook failed"))
+    hook_failures = site.manager.recoveries()
+    refusal = Refusal((Reason("too_few_acknowledgers", "db3 is unreachable"),))
+    for _incident in range(2):
+        refuse_until_primary_returns(site, Refused(refusal, Report("run", EMERGENCY)))
+        assert site.until(lambda: site.manager.recoveries()[0]["acknowledged"], "its end")["by"] == "the manager"
+    site.until(lambda: sum(bool(e["hooks"]) for e in site.manager.recoveries()) == 3, "one hook for each incident")
+    assert [e["id"] for e in site.manager.recoveries() if not e["acknowledged"]] == [e["id"] for e in hook_failures]
 
 
 def test_bug_in_recovery_does_not_stop_manager(site: Site) -> None:
