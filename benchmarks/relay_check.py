@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -30,8 +30,12 @@ from harness.machine import Condition, Watch
 NAME = "relay_check"
 MEGABYTES, QUICK_MEGABYTES = 1000, 50
 TARGET_SECONDS, TARGET_MIB = 15.0, 100.0
-SHAPES = {10: {"small": False, "applied": True}, 8000: {"large": False}}
-"""By the smallest size of a row in bytes: the results, and whether everything is executed."""
+SHAPES = {
+    (10, relay_builder.transaction): {"small": False, "applied": True},
+    (10, relay_builder.tagged): {"tagged": False},
+    (8000, relay_builder.transaction): {"large": False},
+}
+"""By the smallest size of a row in bytes and the kind of GTID: the results, and whether everything is executed."""
 
 # getrusage would include the memory of this process at the fork.
 _PROGRAM = f"""import time, {gate.__name__} as gate
@@ -46,7 +50,7 @@ class Sample(NamedTuple):
     condition: Condition
 
 
-def write(path: Path, row: int, size: int) -> int:
+def write(path: Path, row: int, build: Callable[[int, bytes], bytes], size: int) -> int:
     """Write the relay log, and return the number of its transactions."""
     bodies = [relay_builder.rows(os.urandom(row + more)) for more in range(100)]
     count = 0
@@ -54,7 +58,7 @@ def write(path: Path, row: int, size: int) -> int:
         stream.write(relay_builder.head(0))
         while size > 0:
             count += 1
-            size -= stream.write(relay_builder.transaction(count, bodies[count % len(bodies)]))
+            size -= stream.write(build(count, bodies[count % len(bodies)]))
         stream.flush()
         os.fsync(stream.fileno())
     return count
@@ -85,8 +89,8 @@ def measure(directory: Path, count: int, applied: bool) -> Sample:
 def results(megabytes: int, samples: int) -> Iterator[Result]:
     everything: list[Sample] = []
     with tempfile.TemporaryDirectory(prefix=NAME) as directory:
-        for row, variants in SHAPES.items():
-            count = write(Path(directory, "relay-bin.000001"), row, megabytes * 10**6)
+        for (row, build), variants in SHAPES.items():
+            count = write(Path(directory, "relay-bin.000001"), row, build, megabytes * 10**6)
             for name, applied in variants.items():
                 found = [measure(Path(directory), count, applied) for _sample in range(samples)]
                 everything += found

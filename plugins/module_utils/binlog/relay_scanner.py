@@ -132,6 +132,12 @@ class _Scanner:
         end = header.end_log_pos - header.length + decoded.transaction_length
         return Begin(decoded.gtid, decoded, header.server_id, Rotate(end, self.found.source.file))
 
+    def _decode_at(self, file: RelayFile, offset: int) -> Begin:
+        event = file.event(offset)
+        if event is None:
+            raise malformed(self._path, "it changed while it was read")
+        return self._decode(event)
+
     def _skip_executed(self, file: RelayFile, offset: int, first: Gtid) -> int:
         """Return the offset of a late transaction up to which all are executed, or else ``offset``."""
         window = CHUNK
@@ -152,10 +158,12 @@ class _Scanner:
         self._open, self._begun = None, True
         self.found.closed = self.found.sealed = False
         buffer, at = file.window(offset)
-        last, end = (offset + each - at for each in self._verifier.verify(buffer, at))
-        last_event = file.event(last) if end > offset else None
-        if last_event is not None:
-            self._add_run(first, self._decode(last_event), [Piece(self._number, offset, end)])
+        verified, base = self._verifier.verify(buffer, at), offset - at
+        if verified.origins:
+            end = base + verified.end
+            run = self._add_run(first, self._decode_at(file, base + verified.last), [Piece(self._number, offset, end)])
+            for start, intervals in verified.origins:
+                _add_gtids(run, self._decode_at(file, base + start).gtid, intervals)
             return end
         end = offset + event.header.length
         self._open = _Open(first, [Piece(self._number, offset, end)], first.event.transaction_length - (end - offset))
@@ -171,11 +179,12 @@ class _Scanner:
         _extend(current.pieces, Piece(self._number, offset, end))
         current.left -= event.header.length
         if not current.left:
-            self._add_run(current.begin, current.begin, current.pieces)
+            gtid = current.begin.gtid
+            _add_gtids(self._add_run(current.begin, current.begin, current.pieces), gtid, [(gtid.number, gtid.number)])
             self._open = None
         return end
 
-    def _add_run(self, first: Begin, last: Begin, pieces: list[Piece]) -> None:
+    def _add_run(self, first: Begin, last: Begin, pieces: list[Piece]) -> Run:
         run = self.found.parts[-1]
         if isinstance(run, Run) and _adjacent(run.pieces[-1], pieces[0]) and _length(run.pieces[-1]) < CHUNK:
             run.last = last
@@ -184,10 +193,8 @@ class _Scanner:
             self.found.parts.append(run)
         for piece in pieces:
             _extend(run.pieces, piece)
-        intervals = run.intervals.setdefault((first.gtid.uuid, first.gtid.tag), [])
-        continues = intervals and intervals[-1][1] + 1 == first.gtid.number
-        intervals.append((intervals.pop()[0] if continues else first.gtid.number, last.gtid.number))
         self.found.source = last.source
+        return run
 
     def _pass_damage(self, file: RelayFile, offset: int) -> int:
         """Record the unreadable event at ``offset``, and return where reading continues."""
@@ -223,6 +230,13 @@ class _Scanner:
         self.found.parts.append(Hole(self._number, first.start if first.file == self._number else None, why, held))
         self._open, self._begun = None, True
         self.found.closed = self.found.sealed = False
+
+
+def _add_gtids(run: Run, origin: Gtid, added: Sequence[Sequence[int]]) -> None:
+    intervals = run.intervals.setdefault((origin.uuid, origin.tag), [])
+    for first, last in added:
+        continues = intervals and intervals[-1][1] + 1 == first
+        intervals.append((intervals.pop()[0] if continues else first, last))
 
 
 def _stands_alone(event: Event) -> bool:

@@ -7,8 +7,10 @@ lengths of its events. A transaction with the length and the CRC-32 of one that 
 
 from __future__ import annotations
 
+import re
 import struct
 import zlib
+from typing import Collection, NamedTuple
 
 from .events import CONTROL_KINDS, CRC32_RESIDUE, GTID_KINDS, HEADER_LENGTH, KIND_AND_LENGTH, Kind
 
@@ -17,47 +19,97 @@ _GTID = struct.Struct("<4xB15x16sq23xBBH4xBH")
 transaction's length, at both of its possible offsets. The timestamp's top bit selects the second.
 """
 _TWO_BYTES = 252
+_TAGGED_KIND = int(Kind.GTID_TAGGED)
 _MAX_SHAPES = 1 << 16
 _NOT_INSIDE = frozenset(map(int, CONTROL_KINDS | GTID_KINDS))
 
 
+def _integer(*sizes: int) -> bytes:
+    """Return the pattern of a variable-length integer, with its likeliest sizes first.
+
+    The trailing one bits of its first byte count the bytes that follow.
+    """
+    choices = []
+    for size in dict.fromkeys((*sizes, *range(1, 10))):
+        firsts = bytes(first for first in range(256) if (first ^ first + 1).bit_length() == size)
+        choices.append(b"[%b]%b" % (re.escape(firsts), b"." * (size - 1)))
+    return b"(?:%b)" % b"|".join(choices)
+
+
+_TAGGED = re.compile(
+    rb"\x02%(any)b%(any)b\x00%(any)b\x02(%(uuid)b)\x04(%(number)b)\x06(.\w+)"
+    rb"\x08%(number)b\x0a%(number)b\x0c%(time)b(?:\x0e%(time)b)?\x10(%(any)b)"
+    % {b"any": _integer(), b"uuid": _integer() * 16, b"number": _integer(3, 4), b"time": _integer(8)},
+    re.DOTALL,
+)
+"""Of a GTID_TAGGED event as mysqld writes it (``events.decode_gtid_tagged``): UUID, number, tag and length."""
+
+
+class Verified(NamedTuple):
+    """Adjacent intact transactions. The last one starts at ``last``.
+
+    :param origins: for each origin, where its first transaction starts, and its intervals as [first, last].
+    """
+
+    last: int
+    end: int
+    origins: Collection[tuple[int, list[list[int]]]]
+
+
 class Verifier:
-    """Verifier for untagged transactions below 64 KiB. The caller reads all others event by event."""
+    """Verifier for transactions below 64 KiB. The caller reads all others event by event."""
 
     def __init__(self) -> None:
         self._shapes: set[int] = set()
 
-    def verify(self, buffer: bytes, at: int) -> tuple[int, int]:
-        """Verify transactions with consecutive GTIDs from ``at`` on. Return where the last intact one starts and ends.
-
-        Both are ``at`` if there is none.
-        """
-        unpack, crc32, shapes, gtid_kind = _GTID.unpack_from, zlib.crc32, self._shapes, int(Kind.GTID)
+    def verify(self, buffer: bytes, at: int) -> Verified:
+        """Verify transactions from ``at`` on, up to the first that is large, incomplete or not intact."""
+        unpack, crc32, shapes, untagged = _GTID.unpack_from, zlib.crc32, self._shapes, int(Kind.GTID)
         last, size = at, len(buffer)
         limit = size - _GTID.size
-        if at > limit:
-            return at, at
-        origin, expected = unpack(buffer, at)[1:3]
+        origins: dict[bytes, tuple[int, list[list[int]]]] = {}
+        current, interval = b"", [0, 0]
         while at <= limit:
-            kind, uuid, number, top, length, wide, later_length, later_wide = unpack(buffer, at)
+            kind, origin, number, top, length, wide, later_length, later_wide = unpack(buffer, at)
             if top > 127:
                 length, wide = later_length, later_wide
-            if kind != gtid_kind or number != expected or uuid != origin or length > _TWO_BYTES:
-                break
-            if length == _TWO_BYTES:
-                length = wide
+            if kind != untagged:
+                origin, number, length = _read_tagged(buffer, at, kind)
+            elif length >= _TWO_BYTES:
+                length = wide if length == _TWO_BYTES else 0
             end = at + length
-            if end > size:
-                break
             shape = crc32(buffer[at:end]) << 16 | length
-            if shape not in shapes:
-                if not _events_intact(buffer, at, end):
-                    break
-                if len(shapes) < _MAX_SHAPES:
-                    shapes.add(shape)
+            if end > size or (shape not in shapes and not self._learn(shape, buffer, at, end)):
+                break
+            if origin != current:
+                if origin not in origins:
+                    origins[origin] = at, [[number, number - 1]]
+                current, interval = origin, origins[origin][1][-1]
+            if number == interval[1] + 1:
+                interval[1] = number
+            else:
+                origins[origin][1].append(interval := [number, number])
             last, at = at, end
-            expected += 1
-        return last, at
+        return Verified(last, at, origins.values())
+
+    def _learn(self, shape: int, buffer: bytes, start: int, end: int) -> bool:
+        intact = _events_intact(buffer, start, end)
+        if intact and len(self._shapes) < _MAX_SHAPES:
+            self._shapes.add(shape)
+        return intact
+
+
+def _read_tagged(buffer: bytes, at: int, kind: int) -> tuple[bytes, int, int]:
+    """Return the origin, number and length of a tagged transaction. The length is 0 for anything else."""
+    found = _TAGGED.match(buffer, at + HEADER_LENGTH) if kind == _TAGGED_KIND else None
+    if found is None:
+        return b"", 0, 0
+    uuid, number, tag, encoded = found.groups()
+    length = int.from_bytes(encoded, "little") >> len(encoded)
+    # Nine bytes are encoded differently, and the lowest bit of the number is its sign.
+    if length >> 16 or len(number) > 8 or len(encoded) > 8:
+        return b"", 0, 0
+    return uuid + tag, int.from_bytes(number, "little") >> len(number) + 1, length
 
 
 def _events_intact(buffer: bytes, start: int, end: int) -> bool:

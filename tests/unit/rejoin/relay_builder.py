@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import struct
 import uuid
@@ -38,6 +39,25 @@ def transaction(number: int, inside: bytes = rows(b"row"), *, sequence: int = 0,
     moment = ((COMMITTED_AT + number) * 10**6).to_bytes(7, "little")
     fields = (origin, number, 2, 0, sequence or number, moment, 252, _GTID_EVENT + len(inside), 90704)
     return event(Kind.GTID, struct.pack("<x16sqBqq7sBHI", *fields)) + inside
+
+
+def _varlen(value: int, size: int = 0) -> bytes:
+    size = size or max(-(-value.bit_length() // 7), 1)
+    return (value << size | (1 << size - 1) - 1).to_bytes(size, "little")
+
+
+@functools.cache
+def _varlen_uuid(origin: bytes) -> bytes:
+    return b"".join(map(_varlen, origin))
+
+
+def tagged(number: int, inside: bytes = rows(b"row"), *, tag: bytes = b"batch", origin: bytes = _SOURCE) -> bytes:
+    """Like ``transaction``, with a tagged GTID and the fields that mysqld writes."""
+    signed, moment = _varlen(number << 1), _varlen(COMMITTED_AT * 10**6)
+    values = (_varlen_uuid(origin), signed, len(tag) << 1, tag, signed, signed, moment)
+    fields = b"\0\0\x02%b\x04%b\x06%c%b\x08%b\x0a%b\x0c%b\x10" % values
+    size = 3 + len(fields) + 3
+    return event(Kind.GTID_TAGGED, b"\2%c\0%b%b" % (size << 1, fields, _varlen(23 + size + len(inside), 3))) + inside
 
 
 def head(received: int) -> bytes:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import os
 import random
@@ -16,8 +17,9 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import events, relay_scanner
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import events, relay_scanner, relay_verifier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     config,
@@ -160,6 +162,39 @@ def test_tagged_and_large_transactions_are_read(tmp_path, checksum):
     gtids = [log.transaction(tag="batch"), log.transaction((Kind.WRITE_ROWS, b"r" * 3_000_000)), log.transaction()]
     report = Host(tmp_path, bytes(log.data), executed=0).check()
     assert (report.complete, report.damage, report.saved) == (GtidSet.parse(",".join(gtids)), "", "")
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_mixed_origins_and_tags_are_verified_in_bulk_as_they_are_event_by_event(tmp_path, monkeypatch, seed):
+    chance, data = random.Random(seed), b""
+    origins = itertools.product([chance.randbytes(16) for _ in range(2)], (b"", b"a", b"_9", b"t" * 24, b"t" * 32))
+    numbers = {each: 1 << chance.randrange(50) for each in origins}
+    for origin, tag in chance.choices(list(numbers), k=300):
+        numbers[origin, tag] += chance.choice((1, 1, 1, 2))
+        build = functools.partial(relay_builder.tagged, tag=tag) if tag else relay_builder.transaction
+        number = numbers[origin, tag] if tag else numbers[origin, tag] % 1000 + 1
+        data += build(number, relay_builder.rows(chance.randbytes(chance.randrange(9))), origin=origin)
+    assert relay_verifier.Verifier().verify(data, 0).end == len(data)
+    paths = [tmp_path / f"relay-bin.{number}" for number in range(8)]
+    for path in paths:
+        flipped = bytearray(data)
+        flipped[chance.randrange(len(data))] ^= 1 << chance.randrange(8)
+        path.write_bytes(relay_builder.head(0) + flipped)
+    in_bulk = relay_scanner.scan(paths)
+    monkeypatch.setattr(
+        relay_verifier.Verifier, "verify", lambda _self, _buffer, at: relay_verifier.Verified(at, at, ())
+    )
+    assert in_bulk == relay_scanner.scan(paths)
+
+
+def test_tagged_transactions_of_a_real_server_are_verified_in_bulk():
+    path = Path(file_builder.__file__).with_name("fixtures") / "tagged.binlog"
+    with BinlogFile.open(str(path)) as file:
+        tagged = [each for each in file.transactions() if each.gtid.tag]
+    assert tagged
+    for each in tagged:
+        verified = relay_verifier.Verifier().verify(path.read_bytes()[: each.end], each.start)
+        assert (verified.end, *verified.origins) == (each.end, (each.start, [[each.gtid.number] * 2]))
 
 
 def test_tail_that_is_cut_or_zeroed_at_any_offset_is_no_damage(tmp_path):
