@@ -22,6 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.salvage
     gtid_length,
     host_logs,
     plan,
+    scan,
     store,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.salvage.model import BINLOG, RELAY_LOG, WITNESS
@@ -113,6 +114,13 @@ def test_transaction_across_two_relay_logs_is_restored_once(site, resent):
     site.has(FIRST)
 
 
+def test_undecodable_term_is_named_and_its_transactions_are_restored(site):
+    second = promote(FIRST, B, "unknown", 0)
+    site.add(WITNESS, log_file(second))
+    assert site.recover() == {("host1", scan.UNKNOWN_TERM): EMPTY}
+    site.has(second)
+
+
 def test_encrypted_file_is_named(site):
     (path,) = site.add(BINLOG, b"\xfdbin" + bytes(600), server=A)
     (sentence,) = summary.unusable(plan.decide(*site.scan()))
@@ -152,6 +160,14 @@ def test_gtids_reused_after_a_rewind_name_the_later_transactions(site):
     assert site.recover() == {("host1", plan.DROPPED): gtids(FIRST[10:])}
     assert site.recover()
     site.has(third)
+
+
+def test_term_of_a_replica_between_two_terms_of_the_same_primary_is_a_gap(site):
+    third = promote(promote(FIRST[:10], B, 2, 2), A, 3, 6)
+    site.add(WITNESS, log_file(FIRST[:12]))
+    site.add(BINLOG, log_file(third, 15), server=B)
+    assert site.recover() == {("host2", GAP): gtids(third[15:])}
+    site.has(FIRST[:12])
 
 
 def test_log_from_before_a_gtid_reset_is_not_used(tmp_path):

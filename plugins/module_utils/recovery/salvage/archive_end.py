@@ -87,5 +87,6 @@ def _with_last_transaction(end: ArchiveEnd, path: str, key: Optional[bytes], add
             term = 0
         tip, tip_at = event.gtid, event.original_commit_timestamp
         if not term and length <= _LARGEST_RECORD:
-            term = terms.read_term(reader.transaction(offset, length, scanner.form), tip.uuid)[0]
+            # Any transaction is tried, and the next heartbeat has the same term.
+            term, _inherited = terms.read_term(reader.transaction(offset, length, scanner.form), tip.uuid) or (0, EMPTY)
     return dataclasses.replace(end, tip=tip.as_set(), tip_at=tip_at, term=term) if tip else end

@@ -157,8 +157,10 @@ class _History:
 
     def _missing(self, candidate: _Candidate) -> GtidSet:
         series, missing = candidate.series, candidate.series.before - self.held
-        if not candidate.is_own and (series.origin in self._primaries or series.inherited):
-            # The primary's transactions do not depend on a replica's errant ones.
+        same_term = series.origin in self._primaries and not 0 < self._term < series.term
+        if not candidate.is_own and (same_term or series.inherited):
+            # The primary's transactions do not depend on a replica's errant ones. Between two terms, that replica may
+            # have been primary.
             missing -= missing.of({candidate.log.server_uuid} - {series.origin})
         return missing | (series.inherited - self.held)
 

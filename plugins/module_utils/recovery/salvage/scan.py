@@ -14,6 +14,8 @@ from . import terms
 from .model import CHUNK_SIZE, RELAY_LOG, ArchiveEnd, Extent, Flaw, Log, Range, Series
 from .reader import Found, Reader, announced_gtids
 
+UNKNOWN_TERM = "the term of a heartbeat or membership record cannot be decoded, so commit times decide between logs"
+
 
 def scan(log: Log, paths: Sequence[str], end: ArchiveEnd) -> Log:
     """Return the log with its series and flaws. ``paths``: its files, oldest first."""
@@ -33,7 +35,8 @@ def scan(log: Log, paths: Sequence[str], end: ArchiveEnd) -> Log:
             else:
                 scanner.begin_file(item)
     scanner.end_series()
-    return dataclasses.replace(log, series=scanner.series, flaws=list(flaws.values()))
+    without_term = [Flaw(path, UNKNOWN_TERM) for path in sorted(scanner.without_term)]
+    return dataclasses.replace(log, series=scanner.series, flaws=[*flaws.values(), *without_term])
 
 
 class _Scanner:
@@ -44,6 +47,8 @@ class _Scanner:
 
     def __init__(self, end: ArchiveEnd, is_relay_log: bool) -> None:
         self.series: list[Series] = []
+        self.without_term: set[str] = set()
+        """The files with a heartbeat or a membership record that cannot be decoded."""
         self._end, self._is_relay_log = end, is_relay_log
         self._is_archived, self._is_tip, self._is_target = map(membership, (end.gtids, end.tip, end.target_gtid))
         self._seen, self._collector = EMPTY, GtidCollector()
@@ -104,10 +109,10 @@ class _Scanner:
     def _read_term(self, found: Found) -> tuple[int, GtidSet]:
         each, origin = found.transaction, found.gtid.uuid
         tables = {(table.schema, table.table) for table in each.tables}
-        if len(found.ranges) == 1 and (
-            terms.RECORD in tables or (terms.HEARTBEAT in tables and self._primary[0] != origin)
-        ):
-            return terms.read_term(found.file.contents(each.start, each.end), origin)
+        if terms.RECORD in tables or (terms.HEARTBEAT in tables and self._primary[0] != origin):
+            if len(found.ranges) == 1 and (read := terms.read_term(found.file.contents(each.start, each.end), origin)):
+                return read
+            self.without_term.add(found.ranges[0][0])
         return 0, EMPTY
 
     def _continues(self, gtid: Gtid, term: int) -> bool:

@@ -3,9 +3,8 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
-from typing import Iterable
+from typing import Iterable, Optional
 
 from ...binlog.files import Content
 from ...binlog.rows import Change, Decoder
@@ -16,10 +15,13 @@ from ...server.schema import SCHEMA
 RECORD, HEARTBEAT = (SCHEMA, "term"), (SCHEMA, "heartbeat")
 
 
-def read_term(transaction: Iterable[Content], origin: str) -> tuple[int, GtidSet]:
-    """Return the term in which a transaction shows its origin as primary, or 0; and what a promotion inherited."""
+def read_term(transaction: Iterable[Content], origin: str) -> Optional[tuple[int, GtidSet]]:
+    """Return the term in which a transaction shows its origin as primary, or 0; and what a promotion inherited.
+
+    Return None if its rows cannot be decoded.
+    """
     decoder, term, inherited = Decoder(), 0, EMPTY
-    with contextlib.suppress(HaError, EOFError, KeyError, TypeError, ValueError):
+    try:
         for change in (change for event in transaction for change in decoder.feed(*event)):
             if not isinstance(change, Change) or change.after is None:
                 continue
@@ -30,4 +32,6 @@ def read_term(transaction: Iterable[Content], origin: str) -> tuple[int, GtidSet
                 term = int(row["term"])
                 if table == RECORD:
                     inherited = union(GtidSet.parse(each.get("inherited", "")) for each in json.loads(row["members"]))
+    except (HaError, EOFError, KeyError, TypeError, ValueError):
+        return None
     return term, inherited
