@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
-import time
 from collections.abc import Iterator, Sequence
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.comeback.judge import Check, check
 from drills.disaster import judge
@@ -14,9 +15,8 @@ from harness.cluster import Cluster
 from harness.playbooks import Run
 from harness.servers import DATA
 from harness.witnesses import WITNESS_HOST
+from lab.process import wait_until
 
-_RECEIVE_SECONDS = 3.0
-"""A commit waits for one acknowledgement. The other receivers have it within this time."""
 _BREAK = f"rm {DATA}/mysql.ibd; systemctl kill -s KILL mysql; systemctl stop mysql"
 
 
@@ -62,7 +62,7 @@ def only_on_dead_servers(stage: Stage) -> Iterator[Check]:
         hosts.inject(name, "applier_held")
     _pay(stage, primary, 3)
     hosts.sql(primary, "FLUSH BINARY LOGS")
-    time.sleep(_RECEIVE_SECONDS)
+    _until_received(stage, primary)
     for name in replicas:
         hosts.run(name, "sh", "-c", _BREAK)
         hosts.heal(name, "applier_held")
@@ -80,7 +80,19 @@ def only_on_dead_servers(stage: Stage) -> Iterator[Check]:
 
 def _pay(stage: Stage, primary: str, row: int) -> None:
     stage.hosts.sql(primary, f"INSERT INTO late.payment VALUES ({row})")
-    time.sleep(_RECEIVE_SECONDS)
+    _until_received(stage, primary)
+
+
+def _until_received(stage: Stage, primary: str) -> None:
+    """Wait for every member that runs: a commit waits for only one acknowledgement."""
+    committed = GtidSet.parse(stage.servers.executed(primary))
+
+    def behind() -> str:
+        states = Cluster(stage.cluster.access, stage.hosts).observe()[0].states
+        silent = [] if any(each.witness for each in states.values()) else ["the witness"]
+        return ", ".join(silent + [name for name, state in states.items() if committed - state.received])
+
+    wait_until(lambda: not behind(), deadline=60, what="all members receiving the commit", hint=behind, every=0.5)
 
 
 def _names(done: Run, logs: Sequence[str]) -> Check:
