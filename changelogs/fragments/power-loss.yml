@@ -5,7 +5,8 @@ bugfixes:
   - server role - a power loss after a key rotation could lose the new key on all members, because MySQL never syncs the keyring. The
     file is now written synchronously, and mysqld does not start with one that is damaged or has lost its keys. Run ``site`` to apply this.
   - mysql_cluster - a recovery was reported as proven although the last primary's disk had been restored or its GTIDs reset. It is now
-    refused with ``member_history_lost``. Syncing that was relaxed with ``SET GLOBAL`` before the outage makes it unproven.
+    refused with ``member_history_lost``. Syncing that was relaxed with ``SET GLOBAL`` before the outage makes it unproven,
+    which the manager reports.
   - server role - after a power loss that tore the binlog inside a transaction, MySQL counted that transaction as executed although it
     had rolled it back. The pre-start check now removes the torn tail.
   - manager - a refused failover no longer waits for ``mysql-ha ack`` once its primary is healthy again, and the same refusal in a

@@ -79,7 +79,7 @@ class Agent:
         self._recover = True
         """Whether to bring the member back. False while it serves, so that an operator can take it out."""
         self._last: Optional[Node] = None
-        self._disk_full = ""
+        self._disk_full = self._unproven_restart = ""
         self._sync_record = SyncRecord()
         self._problems: dict[str, str] = {}
         self._logged: dict[str, collections.deque[str]] = collections.defaultdict(lambda: collections.deque(maxlen=8))
@@ -147,7 +147,10 @@ class Agent:
 
     def _publish(self) -> ServiceReport:
         report = ServiceReport(
-            self._disk_full, tuple(filter(None, self._problems.values())), self._sync_record.settings
+            self._disk_full,
+            tuple(filter(None, self._problems.values())),
+            self._sync_record.settings,
+            self._unproven_restart,
         )
         service_report.publish(self._session(), report, within=_WITHIN)
         return report
@@ -297,6 +300,12 @@ class Agent:
                 self._log("; ".join(report.plan))
             if report.recovery:
                 self._log(f"zero loss {report.as_result()['zero_loss']}: {report.recovery.as_result()}")
+                if not report.recovery.proven:
+                    relaxed = "".join(f"; {name} had {each}" for name, each in report.recovery.unsynced.items())
+                    self._unproven_restart = (
+                        f"the group was restarted and may have lost commits{relaxed}"
+                        f" (see {report.journal} on {config.name})"
+                    )
             own = report.after.nodes.get(config.name)
             if own and own.has_quorum:
                 return ""

@@ -31,7 +31,10 @@ def read(session: Session, *, within: float) -> Optional[ServiceReport]:
         try:
             values = json.loads(row["report"])
             return ServiceReport(
-                str(values["disk_full"]), tuple(map(str, values["problems"])), str(values.get("unsynced", ""))
+                str(values["disk_full"]),
+                tuple(map(str, values["problems"])),
+                str(values.get("unsynced", "")),
+                str(values.get("unproven_restart", "")),
             )
         except (KeyError, TypeError, ValueError):
             continue

@@ -111,11 +111,13 @@ class ServiceReport:
     """What a member's group service reports. ``disk_full``: a directory of the server that has no space left.
 
     ``unsynced``: the settings under which it did not sync its commits when it last had quorum.
+    ``unproven_restart``: describes the last restart of the group by this service that may have lost commits.
     """
 
     disk_full: str = ""
     problems: tuple[str, ...] = ()
     unsynced: str = ""
+    unproven_restart: str = ""
 
 
 @dataclasses.dataclass(frozen=True)

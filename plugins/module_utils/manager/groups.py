@@ -15,7 +15,7 @@ from ..server.state import FAILED, NoAnswer
 from . import elections, readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig
-from .history import History
+from .history import KEEP, History
 from .recover import Cause, Recovery
 from .status import layout_options
 
@@ -122,6 +122,7 @@ class _Monitor:
         self._primary = elections.Primary()
         if last.get("election"):
             self._primary = elections.Primary(last["new_primary"], last["new_primary_uuid"])
+        self._restarts: set[str] = set()
         self.entry: Entry = {}
         self.end = threading.Event()
         self._log = log
@@ -141,6 +142,7 @@ class _Monitor:
                 if self.end.is_set():
                     return
                 self._record_election(snapshot)
+                self._record_unproven_restarts(snapshot)
                 backups.tick(config)
                 known = backups.of(config.name)
                 self.entry = {
@@ -161,9 +163,25 @@ class _Monitor:
         cause = Cause(old.verdict or verdict.HEALTHY, old.reasons, old.name, old.uuid)
         if not election.planned and not old.verdict:
             cause = Cause(verdict.UNKNOWN, (), old.name, old.uuid)
+        self._record(cause, planned=election.planned, outage=election.outage)
+
+    def _record_unproven_restarts(self, snapshot: Snapshot) -> None:
+        """Record each one once, after the election that it has caused: the status shows only the newest entry."""
+        primary = snapshot.nodes.get(self._primary.name)
+        if primary is None or not health.commits(primary):
+            return
+        reported = {each.report.unproven_restart for each in snapshot.nodes.values() if each.report}
+        for restart in sorted(reported - self._restarts - {""}):
+            self._restarts.add(restart)
+            if not any(restart in each["reasons"] for each in self._history.entries(self.config.name, KEEP)):
+                self._record(Cause(verdict.DEAD, (restart,), primary.name, primary.uuid), unproven=True)
+
+    def _record(
+        self, cause: Cause, *, planned: bool = False, outage: Optional[float] = None, unproven: bool = False
+    ) -> None:
         recovery = Recovery(self.config, self._history, "")
         try:
-            recovery.record_election(cause, election.new, self._primary.uuid, election.planned, election.outage)
+            recovery.record_election(cause, self._primary.name, self._primary.uuid, planned, outage, unproven=unproven)
         except HaError as error:
             self._log(f"{self.config.name}: {error}")
         self._submit_hooks(recovery)

@@ -24,6 +24,8 @@ def facts(entry: Mapping[str, Any], when: str) -> dict[str, Any]:
     withdrawal = entry.get("withdrawal") or {}
     if withdrawal:
         what = f"DATA LOSS: {withdrawal['message']}"
+    elif entry.get("election") and entry["zero_loss"]:
+        what = line(entry["reasons"])
     elif entry["new_primary"]:
         what = f"{entry['new_primary']} is primary instead of {entry['old_primary']}"
         what += f"; zero loss {entry['zero_loss']}" if entry["zero_loss"] else ""

@@ -17,6 +17,7 @@ from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
 from ..failover.run import fail_over, new_run_id
 from ..server.session import Session
+from ..topology.proof import UNPROVEN
 from . import hook_template, hooks
 from .config import APPROVE, ClusterConfig, Hook
 from .history import HOOK_FAILED, MANAGER, History
@@ -194,10 +195,13 @@ class Recovery:
         self._run(entry(self._config, requested, SWITCHOVER, RUNNING, self._wall()), request, "", None)
         return self._entry
 
-    def record_election(self, cause: Cause, name: str, uuid: str, planned: bool, outage: Optional[float]) -> None:
+    def record_election(
+        self, cause: Cause, name: str, uuid: str, planned: bool, outage: Optional[float], *, unproven: bool = False
+    ) -> None:
         """Record that an InnoDB Cluster has made this member its primary.
 
         :param outage: the write outage in seconds, if it is known.
+        :param unproven: the group was restarted, and may have lost commits.
         :raises HaError: ``history_unwritable``. The after hooks can run all the same.
         """
         now = self._wall()
@@ -207,6 +211,7 @@ class Recovery:
             "ended_at": now,
             "new_primary": name,
             "new_primary_uuid": uuid,
+            "zero_loss": UNPROVEN if unproven else None,
             "outage_ms": None if outage is None else round(outage * 1000, 1),
         }
         self._history.begin(self._entry)

@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import os
+import threading
 from unittest import mock
 
 import pytest
@@ -248,6 +249,26 @@ def test_election_needs_an_acknowledgement_and_starts_no_cooldown(tmp_path):
     assert 'outage_seconds{cluster="ledger"} 7' in rendered and 'unacknowledged{cluster="ledger"} 1' in rendered
     for shown in (page.overview(found, [entry], 1000.0), terminal.status(found, terminal.Styler())):
         assert f"mysql-ha ack {entry['id']}" in shown and "None" not in shown
+
+
+def test_unproven_restart_is_reported_once_even_by_a_restarted_manager(tmp_path, monkeypatch):
+    report = ServiceReport(unproven_restart="the group was restarted and may have lost commits")
+    snapshot, polls = seen(member(1, report=report), *WHOLE[1:]), threading.Semaphore(0)
+    monkeypatch.setattr(groups, "read", mock.MagicMock(snapshot=lambda *_a, **_k: polls.release() or snapshot))
+    monkeypatch.setattr(groups, "POLL_INTERVAL", 0.01)
+    history, hooks = History(str(tmp_path)), mock.Mock()
+    for _manager in range(2):
+        monitored = groups.Groups(history, hooks, print)
+        monitored.configure([CONFIG])
+        assert all(polls.acquire(timeout=20) for _poll in range(4))
+        found = monitored.status()["ledger"]
+        monitored.configure([])
+    (entry,) = history.entries()
+    history.close()
+    assert hooks.call_count == 1
+    assert hook_template.facts(entry, "after")["summary"] == f"ledger: {report.unproven_restart}"
+    (why,) = severity.assess("ledger", found, found["updated_at"]).why
+    assert why.endswith("restarted from db1, zero loss unproven, not yet acknowledged.")
 
 
 @pytest.mark.parametrize(

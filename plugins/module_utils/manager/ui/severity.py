@@ -532,7 +532,7 @@ def recovery_line(recovery: Fields) -> str:
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
     operation = "switchover" if recovery.get("trigger") == "switchover" else "failover"
     what = {
-        "promoted": f"{old} to {new}",
+        "promoted": f"restarted from {new}" if old == new and recovery.get("election") else f"{old} to {new}",
         "running": f"{old} {'is switching over' if operation == 'switchover' else 'is being replaced'}",
         "refused": f"the {operation} from {old} was refused",
         "would_act": f"dry run: would have replaced {old}",
