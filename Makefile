@@ -170,6 +170,10 @@ unit: venv ## run the unit tests (need only Python)
 integration: lab-up ## run the integration tests on the lab's servers
 	$(PYTEST) tests/integration $(PYTEST_ARGS)
 
+.PHONY: system
+system: lab-up ## run the system tests: deploy, redeploy, drill and switch over on the lab's hosts
+	$(PYTEST) -m "not long" tests/system $(PYTEST_ARGS)
+
 .PHONY: molecule
 molecule: lab-up ## test the roles with Molecule on the lab's hosts
 	$(VENV)/molecule test --all
@@ -204,3 +208,7 @@ test: lab-up ## run everything except the long suites (test-long, drills, molecu
 .PHONY: test-long
 test-long: deployed ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
 	$(PYTEST) -m long tests/gates tests/unit tests/integration tests/system $(PYTEST_ARGS)
+
+.PHONY: release-check
+release-check: venv ## run the system tests and the demo on labs that together have every existing MySQL setting: SEED=
+	$(VENV)/python -m tests.release_check $(if $(SEED),--seed $(SEED))

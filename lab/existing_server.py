@@ -34,6 +34,9 @@ SETTINGS: Mapping[str, tuple[str, ...]] = {
     "password_require_current": ("ON",),
 }
 """Valid settings, each of which occurs in real installations."""
+_RANDOM_SEEDS = 1_000_000
+COVERING_SEEDS = tuple(_RANDOM_SEEDS + 1 + number for number in range(max(map(len, SETTINGS.values()))))
+"""Each of these has all settings, and together they have every value."""
 SESSION = (
     "SET SESSION autocommit = 1, completion_type = NO_CHAIN, sql_mode = 'STRICT_TRANS_TABLES', time_zone = '+00:00',"
     " transaction_isolation = 'REPEATABLE-READ', group_concat_max_len = 1048576"
@@ -64,10 +67,12 @@ systemctl stop mysql
 
 
 def draw(seed: int) -> dict[str, str]:
-    """Pick a random subset of the settings, each with one of its values."""
-    chosen = random.Random(seed)
-    names = chosen.sample(sorted(SETTINGS), 7)
-    drawn = {name: chosen.choice(SETTINGS[name]) for name in sorted(names)}
+    """Return the settings of a seed: seven at random, unless it is one of ``COVERING_SEEDS``."""
+    if seed in COVERING_SEEDS:
+        drawn = {name: values[COVERING_SEEDS.index(seed) % len(values)] for name, values in sorted(SETTINGS.items())}
+    else:
+        chosen = random.Random(seed)
+        drawn = {name: chosen.choice(SETTINGS[name]) for name in sorted(chosen.sample(sorted(SETTINGS), 7))}
     if (drawn.get("binlog_format"), drawn.get("transaction_isolation")) == ("STATEMENT", "READ-COMMITTED"):
         del drawn["binlog_format"]  # InnoDB rejects every write with this combination
     return drawn
@@ -80,7 +85,7 @@ def make(config: Config, hosts: Mapping[str, Container], execute: Callable[[Cont
     if execute(databases[first], ["find", "/var/lib/mysql", "-name", "mysql.ibd"]):
         _copy_settings(databases[first], [target for name, target in databases.items() if name != first], execute)
         return
-    seed = config.seed or secrets.randbelow(1_000_000) + 1
+    seed = config.seed or secrets.randbelow(_RANDOM_SEEDS) + 1
     settings = draw(seed)
     log_progress(
         f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}"
