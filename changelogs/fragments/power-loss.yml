@@ -11,3 +11,5 @@ bugfixes:
     had rolled it back. The pre-start check now removes the torn tail.
   - manager - a refused failover no longer waits for ``mysql-ha ack`` once its primary is healthy again, and the same refusal in a
     later incident runs the hooks again.
+  - InnoDB Cluster - a relay log whose end a power loss had zeroed kept its member out of the group, and one member that could not join
+    kept all others waiting, with writes blocked. The tail is now removed before mysqld starts, and the other members join first.

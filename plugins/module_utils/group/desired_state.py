@@ -23,7 +23,7 @@ class DesiredState:
     """The desired state. An empty value leaves that aspect unchanged. ``ca``: the CA file on the members.
 
     ``member``: while the group serves, recover only this member. ``unit``: the unit of its mysqld, if the run is
-    on its host and may restart it.
+    on its host and may restart it. ``failed``: the members that have failed to join in this run, and are tried last.
     """
 
     state: str = PRESENT
@@ -40,3 +40,4 @@ class DesiredState:
     member: str = ""
     unit: str = ""
     donor: str = ""
+    failed: frozenset[str] = frozenset()

@@ -35,7 +35,7 @@ _CONNECT_ERRORS = frozenset({2003, 2005, 2026})
 _TORN_RELAY_LOG = f"""SELECT 1 FROM performance_schema.replication_connection_status AS receiver
     LEFT JOIN performance_schema.replication_applier_status_by_coordinator AS applier USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = '{read.APPLIER}'
-    AND (receiver.QUEUEING_TRANSACTION <> '' OR applier.LAST_ERROR_NUMBER = 13121)"""
+    AND (receiver.QUEUEING_TRANSACTION <> '' OR applier.LAST_ERROR_NUMBER <> 0)"""
 _LOG = """SELECT DATA AS line FROM performance_schema.error_log WHERE PRIO = 'Error' AND LOGGED >= FROM_UNIXTIME(%s)
     GROUP BY DATA ORDER BY MIN(LOGGED) LIMIT 5"""
 
@@ -322,7 +322,7 @@ class Effects:
         return seed
 
     def _discard_torn_relay_log(self, name: str, elsewhere: GtidSet) -> None:
-        """Remove a relay log that a full disk has cut off inside an event, at which the applier would always stop.
+        """Remove a relay log that is cut off, or at which the applier has stopped: it would stop there again.
 
         :param elsewhere: what the group has. The relay log stays if it has anything else that is not applied.
         """

@@ -56,6 +56,13 @@ def decide(snapshot: Snapshot, desired: DesiredState, new_name: str) -> Union[Pl
     return _Planner(snapshot, desired, new_name).decide()
 
 
+def holds_up_others(plan: Plan, failed: Step, desired: DesiredState) -> bool:
+    """Return whether a step has failed on a joining member, and other members should join before it is tried again."""
+    later = plan.steps[plan.steps.index(failed) :]
+    waiting = {each.on for each in later if isinstance(each, steps.Join)} - desired.failed - {failed.on}
+    return isinstance(failed, (steps.Join, steps.AwaitOnline)) and failed.on not in desired.failed and bool(waiting)
+
+
 def _unsettled(snapshot: Snapshot) -> Optional[Step]:
     """Return a step that waits, if the group is about to expel a member or elect a primary by itself."""
     source = snapshot.source
@@ -128,7 +135,7 @@ class _Planner:
         for each in (node for node in outside if not self._known(node)):
             self.unfit[each.name] += preflight.check_filters(each)
         fit = [each for each in outside if not self.unfit[each.name]]
-        self.joining = sorted(fit, key=lambda each: -len(each.holds))
+        self.joining = sorted(fit, key=lambda each: (each.name in desired.failed, -len(each.holds)))
 
     def _known(self, node: Node) -> Optional[Instance]:
         return self.metadata.instance(node.uuid) if self.metadata else None

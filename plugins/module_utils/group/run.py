@@ -20,7 +20,7 @@ from . import read, recovery, status, steps
 from .cluster import Cluster
 from .desired_state import ABSENT, PRESENT, SWITCHED_OVER, DesiredState
 from .effects import Effects, ExecutionOptions
-from .plan import Plan, decide
+from .plan import Plan, decide, holds_up_others
 from .recovery import Choice
 from .state import MULTI_PRIMARY, Node, Snapshot
 
@@ -183,7 +183,13 @@ class _Run:
             self._locks.check()
             self._journal.write("step", sentence=step.sentence)
             began = time.monotonic()
-            done = self._effects().do(step)
+            try:
+                done = self._effects().do(step)
+            except HaError:
+                if not holds_up_others(plan, step, self._desired):
+                    raise
+                self._desired = dataclasses.replace(self._desired, failed=self._desired.failed | {step.on})
+                return
             reach(f"group:{type(step).__name__}")
             if isinstance(step, steps.Distrust):
                 self._journal.write(_DISTRUST_RECORD, servers=())

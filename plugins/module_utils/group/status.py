@@ -218,6 +218,11 @@ def next_step(status: Status, snapshot: Snapshot) -> str:
             f"Wait for {primary.name} to apply its backlog, and do not restart it. If the backlog does not shrink,"
             " end the session that blocks its applier (SHOW PROCESSLIST)."
         )
+    elif primary and primary.server.offline_mode and len(primary.view) == 1 and len(nodes) > 1:
+        found.append(
+            f"{primary.name} admits applications once a second member has joined: fix the errors of the others."
+            f" To serve with only one copy, run on {primary.name}: SET GLOBAL offline_mode = OFF."
+        )
     elif primary and status.state == NOT_WRITABLE:
         found.append(
             f"Look for a lock or a stalled disk on {primary.name} (SHOW PROCESSLIST, and its error log)."

@@ -18,8 +18,8 @@ only a clone removes them. The check therefore queries the peers first. The case
 * The peers are unreachable, or the promotion was not proven: a copy of the binlog's tail is saved, and mysqld starts
   read-only without replication.
 
-Before that, at every start, it reads and repairs the relay logs (``relay_check.py``). Afterwards it removes a torn tail
-from the binlog (``torn_binlog.py``), also on a member of a group.
+Before that, at every start, it reads and repairs the relay logs (``relay_check.py``; in a group,
+``torn_group_log.py``). Afterwards it removes a torn tail from the binlog (``torn_binlog.py``).
 
 On a full disk the check first waits for space (``disk_space.py``). It finishes in bounded time and always exits with 0:
 blocking the start would not help, and a started server is read-only and does not replicate. Output goes to the systemd
@@ -45,7 +45,7 @@ from ..service_log import stdout_log
 from ..service_runner import argument_parser
 from ..topology.observe import Members
 from . import announce as rejoin_table
-from . import config, disk_space, peers, record, relay_check, rewind, stopped_server, torn_binlog
+from . import config, disk_space, peers, record, relay_check, rewind, stopped_server, torn_binlog, torn_group_log
 from .config import Config
 from .plan import NewPrimary, NothingToRewind, Rewind, RewindPlan
 from .verdict import Replica, StillPrimary, Unknown
@@ -172,7 +172,9 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         _remove_stale_socket_lock(loaded.socket, _log)
         disk_space.wait(dict.fromkeys((loaded.paths.data_directory, os.path.dirname(loaded.paths.index))), _log)
         try:
-            if not os.path.exists(config.GROUP_CONFIG_PATH):
+            if os.path.exists(config.GROUP_CONFIG_PATH):
+                torn_group_log.truncate_torn_tail(loaded, _log)
+            else:
                 relay_check.check_relay_logs(loaded, _log, now=time.time())
         finally:
             _check_binlog(loaded)

@@ -63,9 +63,13 @@ def check_relay_logs(settings: Config, log: Log, *, now: float) -> None:
             log(f"cannot write the report on the relay logs: {unwritable}; check the disk of {settings.reports}")
 
 
+def index_path(settings: Config) -> str:
+    """Return the path of the default channel's index."""
+    return settings.relay_log_index or os.path.join(settings.paths.data_directory, DEFAULT_INDEX)
+
+
 def _find_index(settings: Config) -> RelayIndex:
-    data_directory = settings.paths.data_directory
-    index = relay_index.read(settings.relay_log_index or os.path.join(data_directory, DEFAULT_INDEX), data_directory)
+    index = relay_index.read(index_path(settings), settings.paths.data_directory)
     if not settings.relay_log_index and not index.numbers:
         raise FileNotFoundError("their location is not configured: run the playbook lossless.mysql_ha.site")
     return index

@@ -26,15 +26,19 @@ def truncate_torn_tail(paths: ServerPaths, records: str, log: Callable[[str], No
     if not os.path.exists(paths.index) or not tail.in_use(path := last_file(paths)):
         return
     ending = tail.read_tail(path, lambda _gtid: True).ending
-    if ending.how != "torn":
-        return
-    target = os.path.join(records, f"{os.path.basename(path)}-{ending.whole}-{ending.size}.torn")
+    if ending.how == "torn":
+        cut(path, ending.whole, ending.size, paths, records, log)
+
+
+def cut(path: str, whole: int, size: int, paths: ServerPaths, records: str, log: Callable[[str], None]) -> None:
+    """Save the bytes of a log from ``whole`` on, and remove them."""
+    target = os.path.join(records, f"{os.path.basename(path)}-{whole}-{size}.torn")
     with rewind.block_startup(paths.data_directory):
         try:
-            rewind.save_bytes(path, ending.whole, ending.size, target)
+            rewind.save_bytes(path, whole, size, target)
             saved = f"the removed bytes are in {target}"
         except HaError as error:
             # They are no complete transaction, and leaving them in place could cost one.
             saved = error.message
-        rewind.truncate(path, ending.whole, ending.size)
-    log(f"{path} was torn, and is truncated at {ending.whole}; {saved}")
+        rewind.truncate(path, whole, size)
+    log(f"{path} was torn, and is truncated at {whole}; {saved}")

@@ -10,7 +10,8 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import effects, steps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import effects, run, status, steps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 
@@ -82,3 +83,29 @@ def test_torn_relay_log_is_discarded_unless_it_alone_has_a_transaction(
     starting = effects.Effects(None, None, seen(member), effects.ExecutionOptions(""), "", "run")
     starting._discard_torn_relay_log("db1", gtids(in_the_group))
     assert ("RESET REPLICA FOR CHANNEL %s" in statements) == discarded
+
+
+@pytest.mark.parametrize(
+    ("broken", "expected"),
+    [
+        ({"db2"}, ["Join db2", "Join db3", "Open db1", "AwaitOnline db3", "Open db3", "Join db2"]),
+        ({"db2", "db3"}, ["Join db2", "Join db3"]),
+    ],
+)
+def test_member_that_cannot_join_holds_up_no_other_and_opens_no_group_of_one(monkeypatch, tmp_path, broken, expected):
+    snapshot, tried = seen(changed(node(1, view={1: "ONLINE"}), offline_mode=True), node(2), node(3)), []
+
+    def do(_self, step):
+        if not isinstance(step, steps.Prepare):
+            tried.append(f"{type(step).__name__} {step.on}")
+            if step.on in broken:
+                raise HaError("group_step_failed", f"{step.on}: its applier fails")
+
+    monkeypatch.setattr(effects.Effects, "do", do)
+    monkeypatch.setattr(run._Run, "_poll", lambda _self: snapshot)
+    monkeypatch.setattr(run, "Locks", mock.Mock())
+    cluster = SimpleNamespace(name="ledger", journal_directory=str(tmp_path), lock_wait=1, pool=contextlib.nullcontext)
+    with pytest.raises(HaError, match="its applier fails"):
+        run.converge(cluster, DesiredState(RECOVERED), effects.ExecutionOptions(""))
+    assert tried == expected
+    assert "once a second member has joined" in status.next_step(status.judge(snapshot), snapshot)

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Remove a torn tail from the relay log of a stopped Group Replication member.
+
+That log has no checksums. mysqld counts a transaction whose end a power loss has zeroed as received, so a recovery may
+choose this member for it, and its applier then fails at every start. No commit depends on that log (docs/safety.md).
+"""
+
+from __future__ import annotations
+
+import io
+import os
+from typing import Callable
+
+from ..binlog import events, files, relay_index
+from ..binlog.events import CONTROL_KINDS, GTID_KINDS, HEADER_LENGTH, KIND_AND_LENGTH, MAGIC, Kind
+from ..binlog.relay_file import CHUNK, RelayFile
+from ..errors import HaError
+from . import relay_check, stopped_server, torn_binlog
+from .config import Config
+
+_CHANNEL = "group_replication_applier"
+_MAY_END_TRANSACTION = CONTROL_KINDS | {Kind.XID, Kind.XA_PREPARE, Kind.QUERY, Kind.TRANSACTION_PAYLOAD}
+
+
+def truncate_torn_tail(settings: Config, log: Callable[[str], None]) -> None:
+    """Truncate the newest relay log before a transaction that was only partly written.
+
+    :raises HaError: it cannot be truncated; ``server_runs``.
+    """
+    if stopped_server.shut_down_cleanly(settings.paths):
+        return
+    stem, extension = os.path.splitext(relay_check.index_path(settings))
+    try:
+        for path in relay_index.read(f"{stem}-{_CHANNEL}{extension}", settings.paths.data_directory).files[-1:]:
+            with open(path, "rb") as stream:
+                file = RelayFile(stream.fileno())
+                whole = _whole_length(file)
+            if len(MAGIC) < whole < file.size:
+                torn_binlog.cut(path, whole, file.size, settings.paths, settings.records, log)
+    except OSError as error:
+        log(f"cannot check the group's relay log: {error}")
+
+
+def _whole_length(file: RelayFile) -> int:
+    if file.read(0, len(MAGIC)) != MAGIC:
+        return file.size
+    written, offset = _before_zeros(file), len(MAGIC)
+    begun, previous = offset, int(Kind.STOP)
+    while offset + HEADER_LENGTH <= file.size:
+        kind, length = KIND_AND_LENGTH.unpack_from(*file.window(offset))
+        if not HEADER_LENGTH <= length <= file.size - offset:
+            break
+        if kind in GTID_KINDS:
+            begun = offset
+        if offset + length > written and not _is_whole(file, kind, offset, length):
+            return begun
+        offset, previous = offset + length, kind
+    return offset if previous in _MAY_END_TRANSACTION else begun
+
+
+def _before_zeros(file: RelayFile) -> int:
+    for start in reversed(range(0, file.size, CHUNK)):
+        if data := file.read(start, CHUNK).rstrip(b"\0"):
+            return start + len(data)
+    return 0
+
+
+def _is_whole(file: RelayFile, kind: int, offset: int, length: int) -> bool:
+    """Return whether the applier can use the last event, although it ends in zeros."""
+    if kind != Kind.TRANSACTION_PAYLOAD:
+        return kind == Kind.XID or kind in CONTROL_KINDS
+    first = file.event(len(MAGIC))
+    if first is None:
+        return False
+    body, last = io.BytesIO(file.read(offset + HEADER_LENGTH, length - HEADER_LENGTH)), 0
+    try:
+        payload = events.decode_payload(body.getvalue())
+        body.seek(payload.offset)
+        for content in files.contents_of(payload, body.read, events.decode_format_description(first.data)):
+            last = content.kind
+    except HaError as error:
+        return error.code == "binlog_compressed"
+    return last in _MAY_END_TRANSACTION
