@@ -30,7 +30,7 @@ endif
 else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
 LAB_COMPANION := $(or $(LAB_COMPANION),routed)
 endif
-# This one needs journaled disks, and deploys its cluster itself.
+# This one needs journaled disks, and starts its lab and deploys its cluster itself.
 ifeq ($(SCENARIO),power_loss)
 LAB_COMPANION := power
 endif
@@ -106,7 +106,7 @@ demo: lab-up ## deploy a cluster with a manager, crash the primary under load, f
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit power_loss $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
+drill: $(if $(filter power_loss,$(SCENARIO)),venv,$(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up)))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else

@@ -15,9 +15,9 @@ from harness.backup_host import HOST
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
 from harness.progress import log_progress
+from lab import engine, inventory
 from lab import hosts as lab_hosts
-from lab import inventory
-from lab.config import Config
+from lab.config import Config, load
 
 DISK, WITNESS, GROUP, MEMORY = CASES = ("disk", "witness", "innodb_cluster", "memory")
 _NEVER = "2099-01-01 00:00:00"
@@ -28,18 +28,19 @@ def ensure(case: str, directory: Path, *, backups: bool) -> Playbooks:
 
     :raises DrillError: the lab has no journaled disks.
     """
-    hosts = Hosts()
-    config = hosts.lab.config
+    config = load()
     if not config.journaled:
         raise DrillError("this lab has no journaled disks; run: make drill SCENARIO=power_loss")
-    playbooks = Playbooks(directory, None, **_variables(config, case))
+    client = engine.ensure()
     last = json.loads(_record(config).read_text()) if _record(config).exists() else {}
-    last = last if last.get("container") == hosts.container(HOST).id else {}
+    last = last if last.get("container") in {each.id for each in lab_hosts.containers(client, config)} else {}
+    # Before the hosts are started: a damaged one may never finish booting.
     if last and (not last["intact"] or last["mysqld"] != str(config.mysqld)):
         log_progress("recreating the lab: the last run left it damaged, or had another MySQL")
-        lab_hosts.down(hosts.lab.client, config)
-        lab_hosts.up(hosts.lab.client, config, lambda where, names: inventory.write(config, where, names))
-        hosts, last = Hosts(), {}
+        lab_hosts.down(client, config)
+        last = {}
+    lab_hosts.up(client, config, lambda where, names: inventory.write(config, where, names))
+    hosts, playbooks = Hosts(), Playbooks(directory, None, **_variables(config, case))
     if last.get("case") != case:
         record(hosts, "", intact=True)
         if case != GROUP and innodb_cluster.is_deployed(hosts):
