@@ -34,9 +34,9 @@ def ensure(case: str, directory: Path, *, backups: bool) -> Playbooks:
     client = engine.ensure()
     last = json.loads(_record(config).read_text()) if _record(config).exists() else {}
     last = last if last.get("container") in {each.id for each in lab_hosts.containers(client, config)} else {}
-    # Before the hosts are started: a damaged one may never finish booting.
-    if last and (not last["intact"] or last["mysqld"] != str(config.mysqld)):
-        log_progress("recreating the lab: the last run left it damaged, or had another MySQL")
+    # Before the hosts are started: a damaged one may never finish booting. A change to memory needs restarts.
+    if last and (not last["intact"] or last["mysqld"] != str(config.mysqld) or case == MEMORY):
+        log_progress("recreating the lab: the last run left it damaged, or had other servers")
         lab_hosts.down(client, config)
         last = {}
     lab_hosts.up(client, config, lambda where, names: inventory.write(config, where, names))
