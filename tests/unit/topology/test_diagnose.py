@@ -467,6 +467,8 @@ def test_every_situation_can_be_shown_and_written_as_json(row: Row) -> None:
     assert result["verdict"] == row.verdict
     assert set(result["servers"]) == set(diagnosis.servers)
     lines = render.summary(row.seen, diagnosis)
+    if diagnosis.verdict in (verdicts.LOSSLESS_UNCERTAIN, verdicts.ASYNCHRONOUS):
+        assert "without loss" not in "".join(lines)
     assert lines[0].startswith(f"{row.verdict}: primary {row.primary or '(none)'}")
     assert all(any(name in line for line in lines) for name in diagnosis.servers)
     assert all(any(reason in line for line in lines) for reason in diagnosis.reasons)
