@@ -8,5 +8,7 @@ bugfixes:
   - >-
     After the loss of the primary and a reboot of intact replicas, the failover was refused. It is now automatic and proven. If
     the primary's host is up too, the manager gives its mysqld 30 s to start.
+  - server role - a replica that had been primary a minute earlier waited 30 s for a dead primary before it started, and so did the failover.
+  - status - the summary no longer says "survived without loss" while a failover could not be proven.
 minor_changes:
   - The manager retries a refused failover as soon as a member returns.

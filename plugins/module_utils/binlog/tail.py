@@ -77,11 +77,12 @@ def _find_start(file: BinlogFile, first: int, contains: Callable[[Gtid], bool]) 
     return 0
 
 
-def ends_with_own(path: str, server_uuid: str) -> bool:
+def ends_with_own(path: str, server_uuid: str, since: Callable[[Transaction], bool] = lambda _each: False) -> bool:
     """Return whether one of the file's last transactions originated on this server.
 
     Transactions that wait for an acknowledgement can only be at the very end of the binlog.
 
+    :param since: selects transactions of other servers before which none counts.
     :raises HaError: as ``read_tail``.
     """
     with BinlogFile.open(path) as file:
@@ -91,9 +92,10 @@ def ends_with_own(path: str, server_uuid: str) -> bool:
             begin = max(file.size - window, first)
             found = file.transaction_after(begin)
             if found is not None:
-                return any(
-                    each.gtid is None or each.gtid.uuid == server_uuid for each in file.transactions(begin=found[0])
-                )
+                own = False
+                for each in file.transactions(begin=found[0]):
+                    own = each.gtid is None or each.gtid.uuid == server_uuid or (own and not since(each))
+                return own
             if begin == first:
                 return False
             window *= _GROWTH

@@ -14,8 +14,10 @@ from ..binlog import tail
 from ..binlog.archive import server_uuid
 from ..binlog.files import membership
 from ..binlog.index import read_index
+from ..binlog.transactions import Transaction
 from ..errors import HaError
 from ..gtid import GtidSet
+from ..server.schema import SCHEMA
 from .plan import StoppedServer
 
 PERSISTED_FILE = "mysqld-auto.cnf"
@@ -52,7 +54,12 @@ def ended_as_replica(paths: ServerPaths, server_uuid: str) -> bool:
 
     :raises HaError: the binlog cannot be read.
     """
-    return bool(server_uuid) and not tail.ends_with_own(last_file(paths), server_uuid)
+    return bool(server_uuid) and not tail.ends_with_own(last_file(paths), server_uuid, since=_is_membership_record)
+
+
+def _is_membership_record(transaction: Transaction) -> bool:
+    """A former primary that has applied its successor's record is a replica, which a failover may be waiting for."""
+    return any((each.schema, each.table) == (SCHEMA, "term") for each in transaction.tables)
 
 
 def has_transactions_outside(paths: ServerPaths, gtids: GtidSet) -> bool:
