@@ -30,7 +30,8 @@ from harness.machine import Condition, Watch
 NAME = "relay_check"
 MEGABYTES, QUICK_MEGABYTES = 1000, 50
 TARGET_SECONDS, TARGET_MIB = 15.0, 100.0
-SHAPES = {
+Build = Callable[[int, bytes], bytes]
+SHAPES: dict[tuple[int, Build], dict[str, bool]] = {
     (10, relay_builder.transaction): {"small": False, "applied": True},
     (10, relay_builder.tagged): {"tagged": False},
     (8000, relay_builder.transaction): {"large": False},
@@ -50,7 +51,7 @@ class Sample(NamedTuple):
     condition: Condition
 
 
-def write(path: Path, row: int, build: Callable[[int, bytes], bytes], size: int) -> int:
+def write(path: Path, row: int, build: Build, size: int) -> int:
     """Write the relay log, and return the number of its transactions."""
     bodies = [relay_builder.rows(os.urandom(row + more)) for more in range(100)]
     count = 0

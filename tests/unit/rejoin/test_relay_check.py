@@ -167,7 +167,9 @@ def test_tagged_and_large_transactions_are_read(tmp_path, checksum):
 @pytest.mark.parametrize("seed", range(5))
 def test_mixed_origins_and_tags_are_verified_in_bulk_as_they_are_event_by_event(tmp_path, monkeypatch, seed):
     chance, data = random.Random(seed), b""
-    origins = itertools.product([chance.randbytes(16) for _ in range(2)], (b"", b"a", b"_9", b"t" * 24, b"t" * 32))
+    origins = itertools.product(
+        [chance.randbytes(16) for _server in range(2)], (b"", b"a", b"_9", b"t" * 24, b"t" * 32)
+    )
     numbers = {each: 1 << chance.randrange(50) for each in origins}
     for origin, tag in chance.choices(list(numbers), k=300):
         numbers[origin, tag] += chance.choice((1, 1, 1, 2))
