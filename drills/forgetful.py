@@ -129,11 +129,20 @@ def _lose_primary(cluster: Cluster, primary: str, case: Case) -> None:
     hosts = cluster.hosts
     with (manager.manager_paused if case.watched else _manager_stopped)(cluster):
         scene = _set_scene(hosts, primary, [m.name for m in cluster.access.members if m.name != primary], case)
+        if case.watched:
+            # The first answer may be to a poll that began before the last commit.
+            _await_poll(Manager(cluster), primary)
+            _await_poll(Manager(cluster), primary)
         hosts.inject(primary, GONE)
         case.fault(scene)
         for name in scene.behind:
             hosts.heal(name, "cut")
         _wait(lambda: _keepers_report(cluster), "the replicas' start")
+
+
+def _await_poll(watching: Manager, name: str) -> None:
+    since = time.time()
+    _wait(lambda: watching.status()["members"][name]["answered_at"] > since, f"the manager polling {name}")
 
 
 @contextlib.contextmanager
