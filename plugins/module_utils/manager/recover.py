@@ -307,7 +307,7 @@ class Recovery:
 
 def _hook_failed(hook: Hook, message: str) -> HaError:
     return HaError(
-        HOOK_FAILED,
+        "hook_failed",
         f"cannot fail over: the hook {hook.name} has must_succeed set and failed: {message}",
         evidence={"hook": hook.name},
         next_step="Fix the hook, or the condition that it checks.",
