@@ -185,9 +185,10 @@ class _Run:
             began = time.monotonic()
             try:
                 done = self._effects().do(step)
-            except HaError:
+            except HaError as error:
                 if not holds_up_others(plan, step, self._desired):
                     raise
+                self._report.plan.append(f"{step.sentence} (postponed: {error.message})")
                 self._desired = dataclasses.replace(self._desired, failed=self._desired.failed | {step.on})
                 return
             reach(f"group:{type(step).__name__}")

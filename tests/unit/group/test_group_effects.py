@@ -105,7 +105,8 @@ def test_member_that_cannot_join_holds_up_no_other_and_opens_no_group_of_one(mon
     monkeypatch.setattr(run._Run, "_poll", lambda _self: snapshot)
     monkeypatch.setattr(run, "Locks", mock.Mock())
     cluster = SimpleNamespace(name="ledger", journal_directory=str(tmp_path), lock_wait=1, pool=contextlib.nullcontext)
-    with pytest.raises(HaError, match="its applier fails"):
+    with pytest.raises(HaError, match="its applier fails") as raised:
         run.converge(cluster, DesiredState(RECOVERED), effects.ExecutionOptions(""))
     assert tried == expected
+    assert "db2: join the group (postponed: db2: its applier fails)" in raised.value.evidence["done"]
     assert "once a second member has joined" in status.next_step(status.judge(snapshot), snapshot)
