@@ -169,7 +169,7 @@ class Journal:
 
         A refused run rolls back all its changes, but the servers may no longer show what it knew.
         """
-        records = [r for name in self._others()[:1] for r in _read(os.path.join(self.directory, name))]
+        records = [r for name in self._others()[:1] for r in read_records(os.path.join(self.directory, name))]
         return next((r for r in reversed(records) if r["what"] == what), None)
 
     def _others(self) -> list[str]:
@@ -247,7 +247,7 @@ def read_run(place: str, name: str) -> Optional[InterruptedRun]:
     :raises HaError: ``journal_damaged``, ``journal_unreadable``.
     """
     path = os.path.join(place, name)
-    records = _read(path)
+    records = read_records(path)
     if not records or records[-1]["what"] == END:
         return None
     return InterruptedRun(name[: -len(SUFFIX)], path, records)
@@ -259,7 +259,7 @@ def amend_report(directory: str, cluster: str, run_id: str, zero_loss: str, note
     :raises HaError: ``journal_damaged``, ``journal_unreadable``, ``journal_unwritable``.
     """
     path = os.path.join(cluster_directory(directory, cluster), f"{_file_name(run_id)}{SUFFIX}")
-    records = _read(path) if os.path.exists(path) else ()
+    records = read_records(path) if os.path.exists(path) else ()
     if not records or records[-1]["what"] != END or "report" not in records[-1]:
         return None
     report = records[-1]["report"]
@@ -298,7 +298,7 @@ def unreadable(path: str, error: OSError) -> HaError:
     )
 
 
-def _read(path: str) -> tuple[Mapping[str, Any], ...]:
+def read_records(path: str) -> tuple[Mapping[str, Any], ...]:
     """Read the complete records of a journal, ignoring a last line that a crash left incomplete.
 
     :raises HaError: ``journal_damaged``, ``journal_unreadable``: what that run did is unknown.

@@ -19,7 +19,7 @@ from typing import Callable, Optional
 from ..errors import HaError
 from ..server.pool import Pool, in_background
 from ..server.session import Login, Session
-from . import events, health, heartbeat, host, metadata, read, recovery, service_report, settings
+from . import events, health, heartbeat, host, metadata, read, recovery, service_report, settings, unproven_restart
 from .cluster import Cluster
 from .desired_state import RECOVERED, DesiredState
 from .effects import ExecutionOptions
@@ -89,6 +89,7 @@ class Agent:
         """While STOP GROUP_REPLICATION is under way: returns whether it has ended."""
         self._primary_poll_at = self._retry_at = 0.0
         self._retry_delay = 1.0
+        self._read_journals(0.0)
 
     def _local_pool(self, **group_settings: str) -> Pool:
         cluster = self._config.cluster
@@ -283,7 +284,15 @@ class Agent:
             return
         self._note("recovery", "")
         self._publish()
+        began = time.time()
         self._note("recovery", self._converge())
+        self._read_journals(began)
+
+    def _read_journals(self, since: float) -> None:
+        try:
+            self._unproven_restart = unproven_restart.newest(self._config.cluster, since) or self._unproven_restart
+        except HaError as error:
+            self._log(error.message)
 
     def _converge(self) -> str:
         """Run one recovery, and return what still keeps the member out."""
@@ -300,12 +309,6 @@ class Agent:
                 self._log("; ".join(report.plan))
             if report.recovery:
                 self._log(f"zero loss {report.as_result()['zero_loss']}: {report.recovery.as_result()}")
-                if not report.recovery.proven:
-                    relaxed = "".join(f"; {name} had {each}" for name, each in report.recovery.unsynced.items())
-                    self._unproven_restart = (
-                        f"the group was restarted and may have lost commits{relaxed}"
-                        f" (see {report.journal} on {config.name})"
-                    )
             own = report.after.nodes.get(config.name)
             if own and own.has_quorum:
                 return ""

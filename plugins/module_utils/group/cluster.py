@@ -25,6 +25,11 @@ class Cluster:
     journal_directory: str = "/var/lib/lossless-mysql-ha/journal"
     lock_wait: int = 60
 
+    @property
+    def journal_name(self) -> str:
+        """Return a name apart from that of the failover journals, which the manager resumes."""
+        return f"{self.name}.group"
+
     def pool(self) -> contextlib.closing[Pool]:
         return contextlib.closing(read.pool(self.members, self.login, connect_within=self.connect_within))
 

@@ -16,7 +16,7 @@ from ..refusal import Refusal
 from ..server.locks import Locks
 from ..server.pool import Pool
 from ..server.session import Session
-from . import read, recovery, status, steps
+from . import read, recovery, status, steps, unproven_restart
 from .cluster import Cluster
 from .desired_state import ABSENT, PRESENT, SWITCHED_OVER, DesiredState
 from .effects import Effects, ExecutionOptions
@@ -83,8 +83,7 @@ class _Run:
         self._began = time.monotonic()
         self._new_name = str(uuid.uuid4())
         self._locks = Locks(pool, cluster.name, within=options.statement)
-        # Separate from the failover journals, which the manager resumes.
-        self._journal = Journal(cluster.journal_directory, f"{cluster.name}.group", new_run_id())
+        self._journal = Journal(cluster.journal_directory, cluster.journal_name, new_run_id())
         self._departed: frozenset[str] = frozenset()
         self._compared: set[str] = set()
         seen = self._poll()
@@ -182,6 +181,9 @@ class _Run:
         for step in plan.steps:
             self._locks.check()
             self._journal.write("step", sentence=step.sentence)
+            restarts = isinstance(step, (steps.Bootstrap, steps.ForceQuorum))
+            if restarts and self._desired.member and plan.recovery and not plan.recovery.proven:
+                unproven_restart.record(self._journal, plan.recovery, self._desired.member)
             began = time.monotonic()
             try:
                 done = self._effects().do(step)

@@ -10,7 +10,15 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import effects, run, status, steps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import (
+    agent,
+    effects,
+    run,
+    status,
+    steps,
+    unproven_restart,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
@@ -104,9 +112,32 @@ def test_member_that_cannot_join_holds_up_no_other_and_opens_no_group_of_one(mon
     monkeypatch.setattr(effects.Effects, "do", do)
     monkeypatch.setattr(run._Run, "_poll", lambda _self: snapshot)
     monkeypatch.setattr(run, "Locks", mock.Mock())
-    cluster = SimpleNamespace(name="ledger", journal_directory=str(tmp_path), lock_wait=1, pool=contextlib.nullcontext)
+    cluster = Cluster("ledger", (), mock.Mock(), journal_directory=str(tmp_path))
     with pytest.raises(HaError, match="its applier fails") as raised:
         run.converge(cluster, DesiredState(RECOVERED), effects.ExecutionOptions(""))
     assert tried == expected
     assert "db2: join the group (postponed: db2: its applier fails)" in raised.value.evidence["done"]
     assert "once a second member has joined" in status.next_step(status.judge(snapshot), snapshot)
+
+
+@pytest.mark.parametrize(("sync_binlog", "reported"), [("0", True), ("1", False)])
+def test_unproven_restart_outlasts_a_failed_step_and_the_service(monkeypatch, tmp_path, sync_binlog, reported):
+    def do(_self, step):
+        if isinstance(step, steps.Bootstrap):
+            raise HaError("group_step_failed", "the connection was lost")
+
+    def report_of_a_new_service():
+        return agent.Agent(agent.Config(cluster, "db1", options, cluster.login, "mysql", 0), print)._publish()
+
+    snapshot = seen(node(1), node(2), node(3, carries={"sync_binlog": sync_binlog}))
+    monkeypatch.setattr(effects.Effects, "do", do)
+    monkeypatch.setattr(run._Run, "_poll", lambda _self: snapshot)
+    monkeypatch.setattr(run, "Locks", mock.Mock())
+    monkeypatch.setattr(agent, "Pool", mock.Mock())
+    cluster, options = Cluster("ledger", (), mock.Mock(), journal_directory=str(tmp_path)), effects.ExecutionOptions("")
+    assert not report_of_a_new_service().unproven_restart
+    with pytest.raises(HaError, match="the connection was lost"):
+        run.converge(cluster, DesiredState(RECOVERED, member="db1"), options)
+    assert ("db3 had sync_binlog=0" in report_of_a_new_service().unproven_restart) == reported
+    monkeypatch.setattr(unproven_restart, "REPORTED_FOR", 0)
+    assert not report_of_a_new_service().unproven_restart
