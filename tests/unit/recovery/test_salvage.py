@@ -170,6 +170,23 @@ def test_term_of_a_replica_between_two_terms_of_the_same_primary_is_a_gap(site):
     site.has(FIRST[:12])
 
 
+def test_term_of_a_replica_is_a_gap_even_if_no_heartbeat_follows_it(site):
+    third = write(promote(promote(FIRST[:10], B, 2, 2), A, 3, 1), A, 3)
+    site.add(WITNESS, log_file(FIRST[:12]))
+    site.add(BINLOG, log_file(third, 15), server=B)
+    assert site.recover() == {("host2", GAP): gtids(third[15:])}
+    site.has(FIRST[:12])
+
+
+@pytest.mark.parametrize(("position", "purged"), [(2, 4), (8, 0), (12, 0)])
+def test_errant_transaction_is_no_gap_without_heartbeats(tmp_path, position, purged):
+    history = write([], A, 14)
+    site = Site(tmp_path, history[:6])
+    site.add(BINLOG, log_file(history[:position] + write([], B, 1) + history[position:], purged), server=B)
+    site.recover()
+    site.has(history)
+
+
 def test_log_from_before_a_gtid_reset_is_not_used(tmp_path):
     since_reset = write([], A, 6, 1)
     site = Site(tmp_path, since_reset)

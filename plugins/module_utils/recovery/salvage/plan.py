@@ -157,12 +157,23 @@ class _History:
 
     def _missing(self, candidate: _Candidate) -> GtidSet:
         series, missing = candidate.series, candidate.series.before - self.held
-        same_term = series.origin in self._primaries and not 0 < self._term < series.term
-        if not candidate.is_own and (same_term or series.inherited):
-            # The primary's transactions do not depend on a replica's errant ones. Between two terms, that replica may
-            # have been primary.
-            missing -= missing.of({candidate.log.server_uuid} - {series.origin})
+        if not candidate.is_own:
+            # The primary's transactions do not depend on a replica's errant ones.
+            own = missing.of({candidate.log.server_uuid} - {series.origin})
+            missing -= own if series.inherited else self._errant_among(own, candidate)
         return missing | (series.inherited - self.held)
+
+    def _errant_among(self, own: GtidSet, candidate: _Candidate) -> GtidSet:
+        """Return those of a replica's own transactions that it cannot have written as primary between two terms."""
+        series, log = candidate.series, candidate.log
+        if series.origin not in self._primaries or 0 < self._term < series.term:
+            return EMPTY
+        if log.group or 0 < series.term == self._term:
+            return own
+        # Without both terms, they must precede the history so far, or be seen without a promotion.
+        earlier = [*self._appended, *(each for each in log.series if not self._appended and each.gtids & self._tip)]
+        seen = union(each.gtids for each in log.series if not each.term)
+        return own & (seen | union(each.before for each in earlier if not each.conflicts))
 
     def _objection(self, candidate: _Candidate) -> str:
         series = candidate.series
