@@ -56,7 +56,9 @@ def simulate_failover(
     :param stuck: the members whose receivers appear connected but receive nothing, with the reasons.
     """
     now = diagnose(observation, acknowledgement=config.acknowledgement)
-    tolerance = tuple(durability.format_durability(now.durability)) if now.durability else ()
+    tolerance = (
+        tuple(durability.format_durability(now.durability, doubted=now.lossless_doubted)) if now.durability else ()
+    )
     primary = observation.by_uuid(now.primary_uuid)
     then = without_primary(observation, now.primary or "", now.primary_uuid)
     request = request_for(config, Cause())

@@ -9,6 +9,7 @@ from typing import Any, Sequence
 from ..server.session import Login
 from ..server.state import Member
 from ..topology import durability
+from ..topology.diagnose import diagnose
 from . import member, reopen
 from .effects import ExecutionOptions
 from .member import Request
@@ -48,7 +49,8 @@ def maintain(
 def describe_fault_tolerance(report: Report) -> list[str]:
     """Describe which failures the cluster survives after the operation, and which it no longer tolerates."""
     term, statement = report.after.term, report.durability
-    found = durability.format_durability(statement) if statement else []
+    doubted = diagnose(report.after.observation).lossless_doubted
+    found = durability.format_durability(statement, doubted=doubted) if statement else []
     return found + (list(durability.availability_risks(term)) if term else [])
 
 

@@ -106,6 +106,11 @@ class Diagnosis:
     durability: Optional[DurabilityStatement]
 
     @property
+    def lossless_doubted(self) -> bool:
+        """Return whether the observed state may lose commits in a failure that the layout survives."""
+        return self.verdict in (LOSSLESS_UNCERTAIN, ASYNCHRONOUS)
+
+    @property
     def errant(self) -> dict[str, GtidSet]:
         return {name: s.errant for name, s in self.servers.items() if s.errant}
 

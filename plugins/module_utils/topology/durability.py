@@ -137,12 +137,13 @@ def format_term(term: TermRow) -> str:
     return f"term {term.term}.{term.revision}, k={term.k} of n={term.n}, acknowledged {where}"
 
 
-def format_durability(statement: DurabilityStatement) -> list[str]:
-    """Format the durability statement for an operator."""
+def format_durability(statement: DurabilityStatement, *, doubted: bool = False) -> list[str]:
+    """Format the durability statement for an operator. ``doubted``: see ``Diagnosis.lossless_doubted``."""
+    survived = "survived once the findings of the status are fixed" if doubted else "survived without loss"
     where = format_acknowledgement(statement.acknowledgement)
     lines = [f"k={statement.k} of n={statement.n} acknowledgements, {where}"]
     for level in statement.levels:
-        answer = "survived without loss" if level.survived else f"not survived ({level.shortfall})"
+        answer = survived if level.survived else f"not survived ({level.shortfall})"
         lines.append(f"loss of the primary's {level.level}: {answer}")
     return lines
 

@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
-from .diagnose import ASYNCHRONOUS, LOSSLESS_UNCERTAIN, Diagnosis, ServerVerdict
+from .diagnose import Diagnosis, ServerVerdict
 from .durability import DurabilityStatement, format_term, missing_reserve
 
 
@@ -104,7 +104,7 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
             f"  {name:<{width}}  {verdict.verdict:<20} {_details(observation.answers[name], verdict)}".rstrip()
         )
     if diagnosis.durability:
-        doubted = diagnosis.verdict in (LOSSLESS_UNCERTAIN, ASYNCHRONOUS)
+        doubted = diagnosis.lossless_doubted
         survived = "survived once the findings below are fixed" if doubted else "survived without loss"
         for level in diagnosis.durability.levels:
             answer = survived if level.survived else f"NOT survived ({level.shortfall})"

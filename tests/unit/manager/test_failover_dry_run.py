@@ -98,3 +98,9 @@ def test_full_check_reports_risks_that_polling_cannot_see() -> None:
     drifted = {**situations.GOOD_SETTINGS, "relay_log_recovery": "ON"}
     found = risks(diagnose(changed(2, settings=drifted)))
     assert len([risk for risk in found if "relay_log_recovery" in risk]) == 1
+
+
+def test_loss_is_not_called_survived_while_the_primary_does_not_wait() -> None:
+    semi_sync = dataclasses.replace(HEALTHY.states["db1"].semi_sync, source_enabled=False, source_active=False)
+    assert "without loss" in dry_run(HEALTHY).durability[1]
+    assert "without loss" not in dry_run(changed(1, semi_sync=semi_sync)).durability[1]

@@ -44,7 +44,7 @@ def config() -> ClusterConfig:
 
 
 def report(*warnings: str, changed: bool = True) -> Report:
-    found: Any = SimpleNamespace(term=situations.term(2, 1))
+    found: Any = SimpleNamespace(term=situations.term(2, 1), observation=situations.healthy(situations.term(2, 1)))
     steps = ({"step": "LockOut", "member": "db1", "sentence": "lock repl_3 on db1", "seconds": 0.1},) if changed else ()
     wish: Any = None
     return Report(changed, "db1", steps, found, found, wish, warnings)
