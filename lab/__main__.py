@@ -10,7 +10,7 @@ from pathlib import Path
 
 import docker.errors
 
-from lab import collection_tree, config, distance, engine, faults, geography, hosts, image, inventory, verdict
+from lab import collection_tree, config, distance, engine, faults, geography, hosts, image, startup, verdict
 from lab.distance import links
 from lab.errors import LabError
 from lab.faults import tails
@@ -18,15 +18,7 @@ from lab.progress import log_progress
 
 
 def up(args: argparse.Namespace, conf: config.Config) -> int:
-    if conf.distance:
-        links.parse(conf.distance)
-    client = engine.ensure()
-    collection_tree.ensure()
-    hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
-    wanted = conf.distance or distance.current(conf)
-    if conf.distance or wanted != links.NONE:
-        distance.apply(conf, faults.open_lab(conf).where, wanted)
-        log_progress(f"distance: {wanted}")
+    startup.up(conf)
     return 0
 
 

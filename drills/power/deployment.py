@@ -15,7 +15,7 @@ from harness.backup_host import HOST
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
 from harness.progress import log_progress
-from lab import engine, inventory
+from lab import engine, startup
 from lab import hosts as lab_hosts
 from lab.config import Config, load
 
@@ -39,7 +39,7 @@ def ensure(case: str, directory: Path, *, backups: bool) -> Playbooks:
         log_progress("recreating the lab: the last run left it damaged, or had other servers")
         lab_hosts.down(client, config)
         last = {}
-    lab_hosts.up(client, config, lambda where, names: inventory.write(config, where, names))
+    startup.up(config)
     hosts, playbooks = Hosts(), Playbooks(directory, None, **_variables(config, case))
     if last.get("case") != case:
         record(hosts, "", intact=True)
