@@ -97,7 +97,7 @@ PURE_IMPORTS = {
     ("rejoin/evidence.py", "server/schema.py"): "SCHEMA",
     ("backup/offsite/download_plan.py", "backup/repository.py"): "FULL, STREAM",
     ("keeper/checkpoint_plan.py", "relay_log_report.py"): "RelayLogReport",
-    ("server/receiver_checkpoint.py", "server/out_of_band_heartbeat.py"): "KEEPER_VARIABLE, parse_all",
+    ("server/receiver_checkpoint.py", "server/out_of_band_heartbeat.py"): "parse_all",
     ("rows/lookup.py", "server/session.py"): "identifier",
     ("consistency/repair.py", "server/session.py"): "identifier",
     ("consistency/recent/time_column.py", "server/session.py"): "identifier",

@@ -26,15 +26,22 @@ VARIABLE = "lossless_ha_testimony"
 
 PUBLISH_SQL = f"SET @{VARIABLE} = %s"
 
-# Join from accounts to threads to the one variable, each by index. Scanning all variables of all threads would briefly
+# Join from accounts to threads to their variables, each by index. Scanning all variables of all threads would briefly
 # block each thread.
-KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
+_KEEPER_VARIABLES = f"""SELECT v.VARIABLE_VALUE AS word
     FROM (SELECT DISTINCT User AS name FROM mysql.tables_priv
         WHERE Db = '{schema.SCHEMA}' AND Table_name = 'heartbeat' AND FIND_IN_SET('Insert', Table_priv)) AS writer
     STRAIGHT_JOIN performance_schema.threads AS t ON t.PROCESSLIST_USER = writer.name
     STRAIGHT_JOIN performance_schema.user_variables_by_thread AS v
-        ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = '{{}}'"""
-READ_SQL = KEEPER_VARIABLE.format(VARIABLE)
+        ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME IN ('{{}}')"""
+
+
+def select_variables(*names: str) -> str:
+    """Return the query for these user variables of the keepers' sessions."""
+    return _KEEPER_VARIABLES.format("', '".join(names))
+
+
+READ_SQL = select_variables(VARIABLE)
 
 REFUSED = frozenset({1044, 1142, 1143, 1146})
 """Errors for an older account that cannot read the grants. Only the heartbeat rows count then."""
@@ -67,7 +74,7 @@ def parse_all(texts: Iterable[str]) -> tuple[OutOfBandHeartbeat, ...]:
 def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
     """Return the values of a user variable in the sessions of accounts that may write the heartbeat row."""
     try:
-        rows = session.query(KEEPER_VARIABLE.format(name), within=within)
+        rows = session.query(select_variables(name), within=within)
     except StatementFailed as error:
         if error.errno in REFUSED:
             return []

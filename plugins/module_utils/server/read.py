@@ -64,7 +64,7 @@ _CONNECTION = """SELECT SERVICE_STATE AS state, RECEIVED_TRANSACTION_SET AS retr
     FROM performance_schema.replication_connection_status s
     JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = ''"""
-KEEPER_VARIABLES = f"{out_of_band_heartbeat.READ_SQL} UNION ALL {receiver_checkpoint.READ_SQL}"
+KEEPER_VARIABLES = out_of_band_heartbeat.select_variables(out_of_band_heartbeat.VARIABLE, receiver_checkpoint.VARIABLE)
 
 
 def read_state(session: Session, *, within: float) -> ServerState:

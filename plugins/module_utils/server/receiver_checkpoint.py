@@ -13,12 +13,11 @@ from typing import Iterable, Optional
 
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from .out_of_band_heartbeat import KEEPER_VARIABLE, parse_all
+from .out_of_band_heartbeat import parse_all
 from .state import OFF, Contact, ReceiverCheckpoint, ServerState
 
 VARIABLE = "lossless_ha_receiver_checkpoint"
 PUBLISH_SQL = f"SET @{VARIABLE} = %s"
-READ_SQL = KEEPER_VARIABLE.format(VARIABLE)
 
 
 def serialize(checkpoint: ReceiverCheckpoint) -> str:
