@@ -30,16 +30,19 @@ from harness.machine import Condition, Watch
 NAME = "relay_check"
 MEGABYTES, QUICK_MEGABYTES = 1000, 50
 TARGET_SECONDS, TARGET_MIB = 15.0, 100.0
+GROUP = "group"
+_IN_USE_FLAG_AT = 21
 Build = Callable[[int, bytes], bytes]
 SHAPES: dict[tuple[int, Build], dict[str, bool]] = {
-    (10, relay_builder.transaction): {"small": False, "applied": True},
+    (10, relay_builder.transaction): {"small": False, "applied": True, GROUP: False},
     (10, relay_builder.tagged): {"tagged": False},
     (8000, relay_builder.transaction): {"large": False},
 }
 """By the smallest size of a row in bytes and the kind of GTID: the results, and whether everything is executed."""
 
 # getrusage would include the memory of this process at the fork.
-_PROGRAM = f"""import time, {gate.__name__} as gate
+_PROGRAM = f"""import sys, time, {gate.__name__} as gate
+gate.config.GROUP_CONFIG_PATH = sys.argv.pop()
 gate.main()
 print(time.process_time(), open('/proc/self/status').read().split('VmHWM:')[1].split()[0])"""
 
@@ -65,26 +68,54 @@ def write(path: Path, row: int, build: Build, size: int) -> int:
     return count
 
 
+def _check(path: Path, group_config: str) -> tuple[Sample, str]:
+    command = [sys.executable, "-c", _PROGRAM, "--config", str(path), group_config]
+    with Watch() as watch:
+        began = time.monotonic()
+        output = subprocess.check_output(
+            command, env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, text=True
+        )
+        wall = time.monotonic() - began
+    cpu, kibibytes = map(float, output.split()[-2:])
+    return Sample(wall, cpu, kibibytes / 1024, watch.condition), output
+
+
 def measure(directory: Path, count: int, applied: bool) -> Sample:
     """Take one sample.
 
     :raises HarnessError: the check did not find every transaction.
     """
     relay_builder.write_server(directory, executed=count if applied else 0, relay_logs=1)
-    path = str(relay_builder.write_config(directory, directory))
-    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
-    with Watch() as watch:
-        began = time.monotonic()
-        output = subprocess.check_output([sys.executable, "-c", _PROGRAM, "--config", path], env=environment, text=True)
-        wall = time.monotonic() - began
-    reports = config.load(path).reports
+    path = relay_builder.write_config(directory, directory)
+    sample, output = _check(path, "")
+    reports = config.load(str(path)).reports
     report = relay_log_report.read(reports)
     if report is None or report.damage or len(report.complete) != count:
         raise HarnessError(f"expected {count} intact transactions, found {report}: {output}")
     relay_log_report.remove(reports)
     (directory / "relay-bin.000002").unlink()
-    cpu, kibibytes = map(float, output.split()[-2:])
-    return Sample(wall, cpu, kibibytes / 1024, watch.condition)
+    return sample
+
+
+def measure_group(directory: Path, _count: int, _applied: bool) -> Sample:
+    """Take one sample with the file as a group member's relay log.
+
+    :raises HarnessError: the check did not remove exactly its zeroed tail.
+    """
+    relay_builder.write_server(directory, executed=0, relay_logs=1)
+    with (directory / "binlog.000001").open("r+b") as binlog:
+        binlog.seek(_IN_USE_FLAG_AT)
+        binlog.write(b"\1")
+    log = (directory / "relay-bin.000001").rename(directory / "relay-bin-group_replication_applier.000001")
+    log.with_suffix(".index").write_text(f"./{log.name}\n")
+    path = relay_builder.write_config(directory, directory)
+    size = log.stat().st_size
+    os.truncate(log, size + 4096)
+    sample, output = _check(path, str(path))
+    if log.stat().st_size != size:
+        raise HarnessError(f"expected {size} bytes after the check, found {log.stat().st_size}: {output}")
+    log.rename(directory / "relay-bin.000001")
+    return sample
 
 
 def results(megabytes: int, samples: int) -> Iterator[Result]:
@@ -93,7 +124,8 @@ def results(megabytes: int, samples: int) -> Iterator[Result]:
         for (row, build), variants in SHAPES.items():
             count = write(Path(directory, "relay-bin.000001"), row, build, megabytes * 10**6)
             for name, applied in variants.items():
-                found = [measure(Path(directory), count, applied) for _sample in range(samples)]
+                take = measure_group if name == GROUP else measure
+                found = [take(Path(directory), count, applied) for _sample in range(samples)]
                 everything += found
                 yield Result(
                     name=f"{NAME}_{name}",

@@ -44,7 +44,8 @@ def truncate_torn_tail(settings: Config, log: Callable[[str], None]) -> None:
 def _whole_length(file: RelayFile) -> int:
     if file.read(0, len(MAGIC)) != MAGIC:
         return file.size
-    written, offset = _before_zeros(file), len(MAGIC)
+    written = _before_zeros(file)
+    offset = _late_transaction(file, written)
     begun, previous = offset, int(Kind.STOP)
     while offset + HEADER_LENGTH <= file.size:
         kind, length = KIND_AND_LENGTH.unpack_from(*file.window(offset))
@@ -56,6 +57,27 @@ def _whole_length(file: RelayFile) -> int:
             return begun
         offset, previous = offset + length, kind
     return offset if previous in _MAY_END_TRANSACTION else begun
+
+
+def _late_transaction(file: RelayFile, written: int) -> int:
+    """Return the start of a transaction near the end, before which every event is complete. Reads only the headers."""
+    unpack, gtid_kinds = KIND_AND_LENGTH.unpack_from, frozenset(map(int, GTID_KINDS))
+    offset = before_last = last = len(MAGIC)
+    while offset + HEADER_LENGTH <= written:
+        buffer, at = file.window(offset)
+        base = offset - at
+        limit = min(len(buffer), written - base) - HEADER_LENGTH
+        while at <= limit:
+            kind, length = unpack(buffer, at)
+            if length < HEADER_LENGTH:
+                return before_last
+            if kind in gtid_kinds:
+                before_last, last = last, base + at
+            at += length
+        if base + at == offset:
+            break
+        offset = base + at
+    return before_last
 
 
 def _before_zeros(file: RelayFile) -> int:
