@@ -21,9 +21,9 @@ only a clone removes them. The check therefore queries the peers first. The case
 Before that, at every start, it reads and repairs the relay logs (``relay_check.py``; in a group,
 ``torn_group_log.py``). Afterwards it removes a torn tail from the binlog (``torn_binlog.py``).
 
-On a full disk the check first waits for space (``disk_space.py``). It finishes in bounded time and always exits with 0:
-blocking the start would not help, and a started server is read-only and does not replicate. Output goes to the systemd
-journal.
+On a full disk the check first waits for space (``disk_space.py``). It waits for a running failover, otherwise for a
+bounded time, and always exits with 0: blocking the start would not help, and a started server is read-only and does not
+replicate. Output goes to the systemd journal.
 """
 
 from __future__ import annotations
@@ -78,7 +78,8 @@ def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
         return
     pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT, witnesses=True)
     try:
-        found = peers.ask(pool, own_uuid, settings.timeouts, log, skip_settle=functools.partial(_all_replicated, paths))
+        replicated = functools.partial(_all_replicated, paths)
+        found = peers.ask(pool, own_uuid, settings.timeouts, log, cluster=settings.cluster, skip_settle=replicated)
         if isinstance(found, StillPrimary):
             _log_still_primary(found, log)
         elif isinstance(found, Replica):

@@ -6,7 +6,7 @@ from __future__ import annotations
 import time
 from typing import Any, Callable, Optional
 
-from ..server import schema
+from ..server import locks, schema
 from ..server.session import Session
 from ..server.state import Observation, TermRow
 from ..topology.observe import Members
@@ -26,6 +26,7 @@ def ask(
     log: Callable[[str], None],
     *,
     own_term: Optional[TermRow] = None,
+    cluster: str = "",
     skip_settle: Callable[[Observation], bool] = lambda _observation: False,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
@@ -36,17 +37,19 @@ def ask(
     predate a member.
 
     :param own_term: the server's own newest membership record, if it can be read.
+    :param cluster: if given, the timeouts do not run while a failover holds its lock, however long that takes. They do
+        run between two attempts, so one that is refused again and again does not keep this server down.
     :param skip_settle: returns whether the peers' GTIDs make it safe not to wait for a possible failover.
     """
-    started = clock()
+    started = polled_at = clock()
     last_reason = ""
     while True:
         observation = peers.observe(within=POLL_TIMEOUT)
         if observation.term is not None and peers.add(m for m in observation.term.members if m.server_uuid != own_uuid):
             continue
-        found = verdict.judge_peers(
-            own_uuid, observation, waited=clock() - started, timeouts=timeouts, own_term=own_term
-        )
+        failing_over, now = bool(cluster) and _is_failing_over(peers, observation, cluster), clock()
+        started, polled_at = started + (now - polled_at if failing_over else 0.0), now
+        found = verdict.judge_peers(own_uuid, observation, waited=now - started, timeouts=timeouts, own_term=own_term)
         if not isinstance(found, PollAgain):
             return found
         if observation.term is not None and observation.term.primary_uuid == own_uuid and skip_settle(observation):
@@ -55,6 +58,15 @@ def ask(
             last_reason = found.why
             log(f"waiting: {last_reason}")
         sleep(POLL_INTERVAL)
+
+
+def _is_failing_over(peers: Members, observation: Observation, cluster: str) -> bool:
+    term = observation.term
+    if term is None or observation.by_uuid(term.primary_uuid) or not verdict.signs_of_failover(term, observation):
+        return False
+    servers = [state.name for state in observation.states.values() if not state.witness]
+    held = peers.on_each(servers, lambda each: locks.is_held(each, cluster, within=POLL_TIMEOUT), within=POLL_TIMEOUT)
+    return True in held.values()
 
 
 _OWN_TERM = schema.SELECT_TERM.replace("ORDER BY", "WHERE primary_uuid = %s ORDER BY")

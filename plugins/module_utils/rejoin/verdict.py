@@ -110,18 +110,36 @@ def judge_peers(
             waited,
             timeouts,
         )
-    read_replicas = {member.server_uuid for member in term.read_replicas} if term else set()
-    stopped = sorted(s.name for s in states.values() if _was_stopped(s) and s.server_uuid not in read_replicas)
-    if term is not None and stopped:
-        # Stopped receivers may mean a failover in progress, or just a replica under repair.
-        return (
-            PollAgain(f"receiver stopped on {', '.join(stopped)}: a failover may be in progress")
-            if (waited < timeouts.total)
-            else StillPrimary(term)
-        )
+    if term is not None and (signs := signs_of_failover(term, observation)):
+        # They may also mean a replica under repair.
+        return PollAgain(f"{signs}: a failover may be in progress") if waited < timeouts.total else StillPrimary(term)
     if term is not None and waited < timeouts.settle:
         return PollAgain("no other primary yet; a failover may be about to start")
     return StillPrimary(term)
+
+
+def signs_of_failover(term: TermRow, observation: Observation) -> str:
+    """Describe what a failover from this record's primary may have done so far, or return an empty string.
+
+    No receiver is stopped while a replica fetches from another member, nor between re-pointing and the next record.
+    """
+    read_replicas = {member.server_uuid for member in term.read_replicas}
+    registered = {member.server_uuid for member in term.acknowledgers}
+    states = sorted(observation.states.values(), key=lambda state: state.name)
+    if stopped := [s.name for s in states if _was_stopped(s) and s.server_uuid not in read_replicas]:
+        return f"receiver stopped on {', '.join(stopped)}"
+    left = [s.name for s in states if s.server_uuid in registered and _has_another_source(s, term)]
+    return f"source changed on {', '.join(left)}" if left else ""
+
+
+def _has_another_source(state: ServerState, term: TermRow) -> bool:
+    receiver = state.receiver
+    if receiver is None or not receiver.source_host:
+        return not state.witness
+    others = (m for m in term.members if m.server_uuid != term.primary_uuid)
+    return any(
+        receiver.source_host == m.host and receiver.source_port in (m.replication_port, m.sidecar_port) for m in others
+    )
 
 
 def _is_committing(primary: ServerState, record: TermRow) -> bool:

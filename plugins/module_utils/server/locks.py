@@ -32,6 +32,11 @@ def lock_name(cluster: str) -> str:
     return f"lossless_ha:{cluster}"[:64]
 
 
+def is_held(session: Session, cluster: str, *, within: float) -> bool:
+    """Return whether any run holds the lock on this database server."""
+    return bool(session.one("SELECT NOT IS_FREE_LOCK(%s) AS held", (lock_name(cluster),), within=within).get("held"))
+
+
 class Locks:
     """One run's lock on several members, held on the connections of ``pool``.
 
@@ -164,13 +169,13 @@ class Locks:
         with self._mutex:
             held = {name: session for name, session in self._held.items() if name not in self._lost}
 
-        def is_held(session: Session) -> Optional[bool]:
+        def is_mine(session: Session) -> Optional[bool]:
             # Use a long timeout: a timeout closes the connection, which would lose the lock on a server that is only
             # slow.
             rows = session.when_idle(*self._ownership_query, within=LOCK_SECONDS)
             return None if rows is None else bool(rows and rows[0].get("mine"))
 
-        outcome = in_parallel({n: functools.partial(is_held, s) for n, s in held.items()}, within=KEEP_EVERY)
+        outcome = in_parallel({n: functools.partial(is_mine, s) for n, s in held.items()}, within=KEEP_EVERY)
         for name, session in held.items():
             seen = outcome[name]
             if isinstance(seen, HaError):
@@ -195,10 +200,10 @@ class Locks:
         with self._mutex:
             held = {name: session for name, session in self._held.items() if name not in self._lost}
 
-        def is_held(session: Session) -> bool:
+        def is_mine(session: Session) -> bool:
             return bool(session.one(*self._ownership_query, within=self._within).get("mine"))
 
-        outcome = in_parallel({n: functools.partial(is_held, s) for n, s in held.items()}, within=self._within)
+        outcome = in_parallel({n: functools.partial(is_mine, s) for n, s in held.items()}, within=self._within)
         for name, session in held.items():
             seen = outcome[name]
             if seen is not True:

@@ -218,7 +218,7 @@ argument_specs:
       server_gate_patience:
         description:
           - The timeout of the pre-start check (gate), in seconds. After a crash it waits this long for the other
-            servers to respond, then lets mysqld start without them.
+            servers to respond, then lets mysqld start without them. Time in which a failover is running does not count.
         type: float
       server_gate_settle:
         description:

@@ -54,6 +54,13 @@ def verdict_of(*answers: Answer, waited: float = 10.0) -> Verdict:
     return judge_peers(uuid(1), observation_of(*answers), waited=waited, timeouts=TIMEOUTS)
 
 
+@pytest.mark.parametrize("source", [None, receiver(3)], ids=["elected", "re-pointed"])
+def test_failover_is_seen_while_no_receiver_is_stopped(source) -> None:
+    answers = (peer(2, receiver=source), peer(3), peer(4))
+    assert verdict_of(*answers) == PollAgain("source changed on db2: a failover may be in progress")
+    assert verdict_of(*answers, waited=30) == StillPrimary(OLD)
+
+
 def test_reachable_new_primary_decides_immediately() -> None:
     new = primary(NEW, 2)
     following = peer(3, NEW, receiver=receiver(2))

@@ -91,6 +91,16 @@ def _lock_holder(session: Connection, sql: str, values: Values) -> Rows:
     )
 
 
+@_statement(r"^SELECT NOT IS_FREE_LOCK")
+def _lock_is_held(session: Connection, sql: str, values: Values) -> Rows:
+    return [{"held": session.world.lock_holder(session.server) is not None}]
+
+
+@_statement(r"^SELECT 1$")
+def _ping(session: Connection, sql: str, values: Values) -> Rows:
+    return [{"1": 1}]
+
+
 @_statement(r"^DO RELEASE_LOCK")
 def _release_lock(session: Connection, sql: str, values: Values) -> None:
     if session.world.lock_holder(session.server) is session:
