@@ -224,10 +224,11 @@ class Run:
             if server.semi_sync.source_enabled:
                 self.effects.disable_semi_sync(server.name)
 
-    def wait_applied(self, name: str, gtids: GtidSet) -> str:
+    def wait_applied(self, name: str, gtids: GtidSet, between: Optional[Callable[[], object]] = None) -> str:
         """Wait while the applier makes progress. Return why it cannot apply the GTIDs, or "" on success."""
         urgent = self.request.mode == EMERGENCY
-        return ApplierWait(self.effects, self.request.stall_timeout, urgent, self.report.notes.append).wait(name, gtids)
+        waiting = ApplierWait(self.effects, self.request.stall_timeout, urgent, self.report.notes.append, between)
+        return waiting.wait(name, gtids)
 
     def next_term(
         self, start: Start, elected: Elected, following: Sequence[str], states: Mapping[str, ServerState], proof: str

@@ -26,7 +26,7 @@ from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
 from ..server.locks import KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
-from ..server.session import Session, StatementFailed
+from ..server.session import ConnectFailed, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import lineage
 from ..topology.observe import Members
@@ -479,6 +479,8 @@ class LiveEffects:
                 session.execute(f"SET GLOBAL {flag} = OFF", within=self._deadline)
             except HaError as error:
                 failed.append(error)
+                if isinstance(error, ConnectFailed) and error.kind == TIMED_OUT:
+                    break  # a failover may be waiting for this run
         if failed:
             raise combine_errors(failed)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import socket
-from typing import Mapping, Optional, Sequence
+from typing import Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..journal import BEGIN, END, InterruptedRun, Journal, new_run_id
@@ -29,6 +29,9 @@ from .report import Refused, Report
 __all__ = ["Procedure", "Refused", "Report", "connect", "fail_over", "new_run_id"]
 
 _SETTINGS = {"lock_wait_timeout": 1}
+YIELD_SECONDS = 4.0
+"""Seconds within which any run but a failover releases its locks after the primary has stopped responding."""
+_LOCK_POLL = 0.1
 
 
 def connect(member: Member, login: Login, *, within: float) -> Session:
@@ -123,13 +126,29 @@ class Procedure:
         run.begin()
         if self._check_only:
             return _dry_run(run)
-        run.journal.acquire(run.request.lock_wait)
+        waited = _take(run, lambda: run.journal.acquire(run.request.lock_wait))
         try:
             run.report.journal = run.journal.path
-            return _run_under_host_lock(run)
+            return _run_under_host_lock(run, waited)
         finally:
             run.effects.release_locks()
             run.journal.release()
+
+
+def _take(run: Run, lock: Callable[[], object]) -> Optional[HaError]:
+    """Take a lock. An emergency failover gives its holder time to yield. Return any error that it waited out."""
+    until, held = run.effects.clock() + YIELD_SECONDS, None
+    while True:
+        try:
+            lock()
+        except HaError as error:
+            has_holder = error.code == "locked_here" or (error.code == "locked" and error.evidence.get("holders"))
+            if not has_holder or run.request.mode != EMERGENCY or run.effects.clock() >= until:
+                raise
+            held = error
+            run.effects.wait(_LOCK_POLL)
+        else:
+            return held
 
 
 def _dry_run(run: Run) -> Report:
@@ -142,8 +161,11 @@ def _dry_run(run: Run) -> Report:
     return run.report
 
 
-def _run_under_host_lock(run: Run) -> Report:
-    """Resume any interrupted runs, then execute this request as an emergency failover or a switchover."""
+def _run_under_host_lock(run: Run, waited: Optional[HaError]) -> Report:
+    """Resume any interrupted runs, then execute this request as an emergency failover or a switchover.
+
+    :param waited: the result of ``_take`` for this host's lock.
+    """
     with run.phase("observe"):
         observation, diagnosis = run.poll()
     resumed: list[InterruptedRun] = []
@@ -159,6 +181,8 @@ def _run_under_host_lock(run: Run) -> Report:
         observation, diagnosis = run.poll()
     if _already_primary(run, diagnosis) or _ended_elsewhere(run, resumed, diagnosis):
         return run.report
+    if waited and not resumed and observation.by_uuid(diagnosis.primary_uuid):
+        raise waited  # its holder has left a primary, which this run must not judge by an older suspicion
     start = _plan_run(run, observation, diagnosis)
     resume.carry_over_committed(run, start)
     run.journal.write(
@@ -172,7 +196,7 @@ def _run_under_host_lock(run: Run) -> Report:
         resume.carry_over_last_state(run, start)
     try:
         with run.phase("lock"):
-            run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait)
+            start, observation = _lock(run, start, observation)
     except HaError:
         # Otherwise the manager would resume a run that has changed nothing.
         if not resumed:
@@ -181,6 +205,19 @@ def _run_under_host_lock(run: Run) -> Report:
     if run.request.mode == EMERGENCY:
         return emergency.replace_primary(run, start, observation)
     return _switch_over(run)
+
+
+def _lock(run: Run, start: Start, observation: Observation) -> tuple[Start, Observation]:
+    """Take the cluster lock. After a wait, plan again, and yield if its holder has replaced the primary."""
+    waited = _take(run, lambda: run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait))
+    if waited is None:
+        return start, observation
+    observation, diagnosis = run.poll()
+    again = plan.check_preconditions(run.request, observation, diagnosis)
+    if isinstance(again, Refusal) or again.term.term != start.term.term:
+        raise waited
+    run.effects.lock(again.acknowledgers, again.locks, run.request.lock_wait)
+    return again, observation
 
 
 def _switch_over(run: Run) -> Report:

@@ -16,6 +16,7 @@ from ..journal import END
 from ..refusal import Refusal
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
+from ..topology.primary_watch import primary_lost
 from ..topology.proof import Proof
 from ..topology.semi_sync_report import SemiSyncReport
 from . import plan
@@ -48,26 +49,32 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
     target = states[start.target]
     ahead = plan.replicas_to_repoint_early(start, observation, start.target)
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
+    moved: Sequence[str] = ()
+    blocked = False
     try:
         with run.phase("prepare"):
             run.unblock_appliers(state for name, state in states.items() if name != start.old_primary)
+            # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
+            _catch_up(run, start)
+            moved = ahead
             _repoint_all(run, [states[n] for n in ahead], run.member(start.target))
             # A receiver that connected later would extend the time for which writes are blocked.
             _raise_first(run.effects.connected(ahead))
             _catch_up(run, start)
         with run.phase("block"):
             run.effects.keep_locks()
+            blocked = True
             run.effects.close_writes(start.old_primary, run.request.block_budget)
             if run.effects.block_xa(start.old_primary, run.request.block_budget):
                 # XA clients that are disconnected later must not find the old primary behind the endpoints again.
                 run.effects.wait(VIP_RELEASE_SECONDS)
         with run.phase("drain"):
-            final = run.effects.executed(start.old_primary)
+            final = _executed(run, start)
             _drain(run, start, final)
             # The last point at which the switchover can be rolled back.
             run.effects.keep_locks()
     except HaError as error:
-        failures = _roll_back(run, start, states, ahead)
+        failures = _roll_back(run, start, states, moved, blocked=blocked)
         if failures:
             error.evidence["not_undone"] = [failure.message for failure in failures]
         raise
@@ -94,12 +101,27 @@ def _raise_first(outcome: Mapping[str, Optional[HaError]]) -> None:
             raise error
 
 
+def _executed(run: Run, start: Start) -> GtidSet:
+    """Return the primary's executed GTIDs.
+
+    :raises HaError: ``primary_lost``.
+    """
+    try:
+        return run.effects.executed(start.old_primary)
+    except HaError as error:
+        raise primary_lost(start.old_primary, error.message) from error
+
+
 def _catch_up(run: Run, start: Start) -> None:
     """Let the target catch up in rounds while writes continue, until its lag is small or stops shrinking."""
     before = float("inf")
     while True:
         began = run.effects.clock()
-        failure = run.wait_applied(start.target, run.effects.executed(start.old_primary))
+        failure = run.wait_applied(start.target, _executed(run, start), lambda: _executed(run, start))
+        took = run.effects.clock() - began
+        shrinks = took <= before * _CATCH_UP_RATIO
+        if not failure and not shrinks and took > run.request.block_budget:
+            failure = f"it stays {took:.1f} s behind, and writes may be blocked for {run.request.block_budget:g} s"
         if failure:
             raise HaError(
                 "target_behind",
@@ -107,8 +129,7 @@ def _catch_up(run: Run, start: Start) -> None:
                 evidence={"member": start.target},
                 next_step="Nothing was changed. Wait until its replication lag is gone, or choose another server.",
             )
-        took = run.effects.clock() - began
-        if took < run.request.block_budget / 4 or took > before * _CATCH_UP_RATIO:
+        if took < run.request.block_budget / 4 or not shrinks:
             return
         before = took
 
@@ -194,11 +215,18 @@ def _demote(
         if old and vip_release:
             run.effects.wait(vip_release)
         _end_xa_sessions(run)
+        outcome: dict[str, Optional[HaError]] = {}
         for state in old:
-            run.effects.disable_semi_sync(state.name)
-        for name, error in run.effects.repoint_replicas(
-            [*rest, *old], run.member(elected.name), acknowledge=True
-        ).items():
+            try:
+                run.effects.disable_semi_sync(state.name)
+            except HaError as lost:
+                # Once the new primary serves, the loss of the old one is that of a replica.
+                if not run.report.promoted_at:
+                    raise
+                outcome[state.name] = lost
+        if servers := [state for state in (*rest, *old) if state.name not in outcome]:
+            outcome.update(run.effects.repoint_replicas(servers, run.member(elected.name), acknowledge=True))
+        for name, error in outcome.items():
             if error:
                 run.report.notes.append(f"{name} does not replicate from the new primary yet: {error.message}")
 
@@ -217,12 +245,14 @@ def _end_xa_sessions(run: Run) -> None:
 
 
 # --- rollback -------------------------------------------------------------------------------------------------------
-def _roll_back(run: Run, start: Start, states: Mapping[str, ServerState], ahead: Sequence[str]) -> list[HaError]:
-    """Make the old primary writable again, and re-point the replicas back to it.
+def _roll_back(
+    run: Run, start: Start, states: Mapping[str, ServerState], ahead: Sequence[str], *, blocked: bool = True
+) -> list[HaError]:
+    """Make the old primary writable again if writes were ``blocked``, and re-point the replicas back to it.
 
     :returns: the steps that failed. If there are any, the failover journal stays open and the next run retries them.
     """
-    failures = _reopen_old_primary(run, start.old_primary)
+    failures = _reopen_old_primary(run, start.old_primary) if blocked else []
     failures += _repoint_back(run, start.old_primary, [states[n] for n in ahead])
     if failures:
         run.journal.write("not undone", notes=run.report.notes)

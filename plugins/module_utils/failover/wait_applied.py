@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Callable, Protocol
+from typing import Callable, Optional, Protocol
 
 from ..errors import HaError
 from ..gtid import GtidSet
@@ -39,13 +39,14 @@ class ApplierWait:
     """A wait for the applier.
 
     ``stall_timeout``: seconds without progress after which the wait fails. ``urgent``: the cluster has no primary
-    meanwhile. ``note``: adds a message to the report.
+    meanwhile. ``note``: adds a message to the report. ``between``: called between two waits; it may raise.
     """
 
     effects: Effects
     stall_timeout: float
     urgent: bool
     note: Callable[[str], None]
+    between: Optional[Callable[[], object]] = None
 
     def wait(self, name: str, gtids: GtidSet) -> str:
         """Wait until the server has applied the GTIDs. Return why it cannot, or "" on success."""
@@ -57,6 +58,8 @@ class ApplierWait:
                 return ""
             if error:
                 return f"its applier stopped: {error}"
+            if self.between:
+                self.between()
             # A failed poll proves nothing. If the server is gone, the next wait fails.
             with contextlib.suppress(HaError):
                 pace.note(self.effects.applier_activity(name), self.effects.clock())

@@ -36,15 +36,15 @@ def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optio
     newest = max(others, key=lambda row: (row.term, row.revision), default=None)
     if newest is None or newest.term <= own.term or not local.read_only:
         return None
+    is_registered = any(member.server_uuid == local.server_uuid for member in newest.acknowledgers)
     if own.primary_uuid == local.server_uuid:
-        # A switchover keeps its old primary registered, and re-points it itself.
-        kept = {newest.primary_uuid, *(member.server_uuid for member in newest.acknowledgers)}
-        return None if local.offline or local.server_uuid in kept else newest
+        # A switchover keeps its old primary registered, and re-points it unless it was unreachable by then.
+        repointed = is_registered and local.applier == ON
+        return None if local.offline or repointed or newest.primary_uuid == local.server_uuid else newest
     if not _was_left_running(local):
         return None
     was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
     # A catch-up before the promotion may have left it with the new primary as its source, and its receiver stopped.
-    is_registered = any(member.server_uuid == local.server_uuid for member in newest.acknowledgers)
     follows = local.source_uuid == newest.primary_uuid and (is_registered or local.receiver != OFF)
     return newest if was_registered and not follows and newest.primary_uuid != local.server_uuid else None
 

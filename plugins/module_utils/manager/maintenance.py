@@ -27,8 +27,8 @@ from .recover import Cause, entry, failure
 STATEMENT_SECONDS = 5.0
 CONNECT_SECONDS = 10.0
 RECEIVE_SECONDS = 30.0
-"""Timeouts. They are short because a failover must wait for a running operation. A replica that has not caught up by
-then keeps replicating; repeating the operation brings it back.
+"""Timeouts. They are short because the failover of a partitioned primary waits for a running operation. A replica that
+has not caught up by then keeps replicating; repeating the operation brings it back.
 """
 
 Maintain = Callable[[ClusterConfig, Request], Report]

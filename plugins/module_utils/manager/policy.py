@@ -200,7 +200,7 @@ class InProgress:
 
 Decision = Union[Act, InProgress, Wait, Hold, NoAction]
 
-_DEATHS = (verdicts.DEAD, verdicts.DEAD_OR_ISOLATED)
+DEATHS = (verdicts.DEAD, verdicts.DEAD_OR_ISOLATED)
 
 
 def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Decision:
@@ -209,7 +209,7 @@ def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> 
         return InProgress()
     if verdict.verdict == verdicts.UNKNOWN and verdict.suspected:
         return Wait(verdict.reasons)
-    if verdict.verdict not in (*_DEATHS, *verdicts.ALIVE_BUT_BLOCKED) and not _failover_unfinished(verdict, situation):
+    if verdict.verdict not in (*DEATHS, *verdicts.ALIVE_BUT_BLOCKED) and not _failover_unfinished(verdict, situation):
         return NoAction()
     held = list(_hold_reasons(verdict, rules, situation, now))
     if held:
@@ -253,7 +253,7 @@ def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: flo
     begun = verdict.turned or any(
         a.outcome == FAILED and _same_incident(a, verdict, situation) for a in situation.attempts
     )
-    if cooling is not None and now < cooling and verdict.verdict not in (*_DEATHS, verdicts.DISK_FULL) and not begun:
+    if cooling is not None and now < cooling and verdict.verdict not in (*DEATHS, verdicts.DISK_FULL) and not begun:
         found.append("cooldown: the last failover was recent, and this primary is alive")
     last = _last_automatic(situation.attempts)
     if last is not None and not last.acknowledged and not _same_incident(last, verdict, situation):

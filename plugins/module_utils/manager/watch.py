@@ -145,7 +145,10 @@ class Manager:
         self._count = itertools.count()
         self._guard = threading.Lock()
         self._running: set[str] = set()
+        self._operating: set[str] = set()
+        """The clusters with a member operation. The failover of a dead primary does not wait for one: it yields."""
         self._recoveries = concurrent.futures.ThreadPoolExecutor(config.recoveries_at_once, "recovery")
+        self._operations = concurrent.futures.ThreadPoolExecutor(config.recoveries_at_once, "operation")
         self._hooks = concurrent.futures.ThreadPoolExecutor(32, "hooks")
         self._ending = threading.Event()
         self._journals = concurrent.futures.ThreadPoolExecutor(1, "journals")
@@ -221,6 +224,7 @@ class Manager:
         self._ending.set()
         self._groups.configure(())
         self._recoveries.shutdown(wait=True)
+        self._operations.shutdown(wait=True)
         if self._withdrawals:
             self._withdrawals.close()
         self._hooks.shutdown(wait=True)
@@ -325,7 +329,7 @@ class Manager:
             self._surveys.tick(cluster.view)
             if self._withdrawals and (query := self._withdrawals.tick(cluster.view)):
                 query.add_done_callback(self._on_task_done)
-            if self._kept and config.name not in self._running and not self._config.dry_run:
+            if self._kept and not self._is_claimed(config.name) and not self._config.dry_run:
                 self._kept.tick(config, [name for name, answer in tick.answers.items() if isinstance(answer, Sample)])
 
     def _publish(
@@ -349,9 +353,12 @@ class Manager:
     # --- decisions and actions ---------------------------------------------------------------------------------------
     def _decide(self, cluster: _Cluster, found: Verdict, watched: ClusterState, now: float) -> policy.Decision:
         quiet = found.verdict in _QUIET or (found.verdict == verdict.DEGRADED and not found.closed)
-        if quiet and cluster.config.name not in self._running:
+        if quiet and not self._is_claimed(cluster.config.name):
             return NoAction()
-        return policy.decide(found, cluster.config.rules, self._situation(cluster, watched), now)
+        situation = self._situation(cluster, watched)
+        if found.verdict in policy.DEATHS:
+            situation = dataclasses.replace(situation, running=cluster.config.name in self._running)
+        return policy.decide(found, cluster.config.rules, situation, now)
 
     def _situation(self, cluster: _Cluster, watched: ClusterState) -> Situation:
         name = cluster.config.name
@@ -359,7 +366,7 @@ class Manager:
         return Situation(
             attempts=self._history.attempts(name),
             pause=self._history.pause_of(name),
-            running=name in self._running,
+            running=self._is_claimed(name),
             busy=len(self._running) >= self._config.recoveries_at_once,
             unwritable="" if writable else self._history.unwritable,
             term=watched.term.term if watched.term else 0,
@@ -449,7 +456,7 @@ class Manager:
         cluster.journal_trouble = ""
         if left is None or left.run_id in cluster.resumed:
             return
-        if name in self._running:
+        if self._is_claimed(name):
             cluster.journals_at = -math.inf  # scan again as soon as that has ended
             return
         self._log(WARNING, f"{name}: run {left.run_id} was interrupted; resuming it")
@@ -478,9 +485,9 @@ class Manager:
         due = [name for name in back if cluster.returns.get(name, (0, 0.0))[1] <= self._clock()]
         if not due or self._current_holds(cluster, now):
             return
-        if self._claim(cluster.config.name):
+        if self._claim(cluster.config.name, self._operating):
             asked = MemberOperation(due[0], *back[due[0]])
-            self._recoveries.submit(self._bring_back, cluster, asked).add_done_callback(self._on_task_done)
+            self._operations.submit(self._bring_back, cluster, asked).add_done_callback(self._on_task_done)
 
     def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
@@ -504,7 +511,11 @@ class Manager:
             why = self._is_due(cluster.config, asked.request)
         except HaError as error:
             why = str(error)
-        if why or cluster.view.verdict.verdict != verdict.HEALTHY or not self._claim(cluster.config.name):
+        if (
+            why
+            or cluster.view.verdict.verdict != verdict.HEALTHY
+            or not self._claim(cluster.config.name, self._operating)
+        ):
             return why
         return self._run_automatic(cluster, asked, lambda _config, _request: "")
 
@@ -523,8 +534,8 @@ class Manager:
         looking = cluster.journals is not None and not cluster.journals.done()
         if looking or due > self._clock() or held or config.rules.dry_run or self._config.dry_run:
             return
-        if self._claim(config.name):
-            self._recoveries.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._on_task_done)
+        if self._claim(config.name, self._operating):
+            self._operations.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._on_task_done)
 
     def _reopen(self, cluster: _Cluster, primary: str, refused: int) -> None:
         asked = MemberOperation(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
@@ -555,7 +566,7 @@ class Manager:
             why = str(error)
         finally:
             with self._guard:
-                self._running.discard(name)
+                self._operating.discard(name)
         return why
 
     def _current_holds(self, cluster: _Cluster, now: float) -> Sequence[str]:
@@ -574,7 +585,7 @@ class Manager:
 
     def _begin(self, cluster: _Cluster, cause: Cause) -> None:
         config = cluster.config
-        if not self._claim(config.name):
+        if not self._claim(config.name, self._running, urgent=cause.verdict in policy.DEATHS):
             return
         self._log(WARNING, f"{config.name}: failing over from {cause.old_primary} ({cause.verdict})")
         recovery = self._recovery(config)
@@ -598,12 +609,15 @@ class Manager:
         recovery.adopt(recorded)
         self._submit_hooks(recovery)
 
-    def _claim(self, name: str) -> bool:
-        """Claim the cluster and return whether that succeeded: each cluster runs one recovery at a time."""
+    def _is_claimed(self, name: str) -> bool:
+        return name in self._running or name in self._operating
+
+    def _claim(self, name: str, claims: set[str], *, urgent: bool = False) -> bool:
+        """Add the cluster to the claims, unless something runs on it. ``urgent``: a member operation does not count."""
         with self._guard:
-            if name in self._running:
+            if name in self._running or (name in self._operating and not urgent):
                 return False
-            self._running.add(name)
+            claims.add(name)
             return True
 
     def _on_ended(self, name: str, done: concurrent.futures.Future[Mapping[str, Any]]) -> None:
@@ -721,7 +735,7 @@ class Manager:
     def switchover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
         known = self._cluster(cluster)
         recovery = self._recovery(known.config)
-        with self._exclusive(known) as cause:
+        with self._exclusive(known, self._running) as cause:
             self._log(WARNING, f"{cluster}: switchover to {to}, requested by {by}")
             try:
                 return recovery.switchover(to, by, cause)
@@ -739,18 +753,18 @@ class Manager:
                 next_step="Run mysql-ha status CLUSTER to list the members.",
             )
         asked = MemberOperation(member, operation, by, reason)
-        with self._exclusive(known) as cause:
+        with self._exclusive(known, self._operating) as cause:
             self._log(WARNING, f"{cluster}: {operation} of {member}, requested by {by}: {reason or 'no reason given'}")
             return Maintenance(known.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
 
     @contextlib.contextmanager
-    def _exclusive(self, cluster: _Cluster) -> Iterator[Cause]:
+    def _exclusive(self, cluster: _Cluster, claims: set[str]) -> Iterator[Cause]:
         """Claim the cluster for an operator's request, and yield its current state as the cause.
 
         :raises HaError: ``recovery_running``.
         """
         name = cluster.config.name
-        if not self._claim(name):
+        if not self._claim(name, claims):
             raise HaError(
                 "recovery_running",
                 f"a recovery of {name} is running",
@@ -766,7 +780,7 @@ class Manager:
             )
         finally:
             with self._guard:
-                self._running.discard(name)
+                claims.discard(name)
 
     def explain(self, cluster: str) -> Mapping[str, Any]:
         group = self._groups.status().get(cluster)

@@ -48,7 +48,7 @@ from .compare import DIFFERENT as NOT_EQUAL
 from .compare import EQUAL, UNKNOWN, compare
 from .config import Config
 from .plan import NewPrimary, surplus
-from .verdict import Replica, Unknown, Verdict
+from .verdict import PeerTimeouts, Replica, Unknown, Verdict
 from .withdraw import ProofCheck
 
 STATEMENT_WITHIN = 10.0
@@ -136,7 +136,8 @@ class RejoinService:
         locks = Locks(self._local, self._settings.cluster, within=STATEMENT_WITHIN)
         locks.take([self._settings.name], 1, wait=LOCKED_WITHIN)
         try:
-            again = self._ask(state)
+            # Poll only once: if the primary has just died, the failover needs this lock.
+            again = peers.ask(self._peers, state.server_uuid, PeerTimeouts(0, 0), self._log, own_term=state.term)
             if not isinstance(again, Replica) or again.term != found.term:
                 self._log("the primary has changed in the meantime; will retry")
                 return EXIT_AGAIN

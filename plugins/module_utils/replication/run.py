@@ -22,6 +22,7 @@ from ..server.session import PROGRAM, Login, Session
 from ..server.state import ON, WITNESS, Member, NoAnswer, Observation, ServerState
 from ..topology import durability
 from ..topology.observe import Members
+from ..topology.primary_watch import yielding
 from . import predict, witness_plan
 from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts, read_outdated_services
@@ -117,7 +118,8 @@ def converge(
             )
         if isinstance(end, Settled) and not planned:
             return Report(False, end.primary, (), before, before, desired, (*end.warnings, *_drift_warnings(before)))
-        with _Locked(reader, cluster, before, login, connect_timeout, logins) as locked:
+        locked = _Locked(reader, cluster, before, login, connect_timeout, logins)
+        with yielding(before.observation, locked.pool, lambda: reader.pool), locked:
             return _execute_steps(reader, desired, options, before, locked, decide)
     finally:
         reader.close()
@@ -316,14 +318,14 @@ class _Locked:
         logins: Optional[Mapping[str, Login]] = None,
     ) -> None:
         members = [m for m in reader.pool.members if m.name in situation.observation.states]
-        self._pool = Members(
+        self.pool = Members(
             members,
             login,
             connect_within=connect_timeout,
             program=f"{PROGRAM} convergence on {socket.gethostname()} pid {os.getpid()}",
             logins=logins,
         )
-        self._locks = Locks(self._pool, cluster, within=connect_timeout + 1)
+        self._locks = Locks(self.pool, cluster, within=connect_timeout + 1)
         self._names = [m.name for m in members]
         self._forgone: list[str] = []
 
@@ -362,7 +364,7 @@ class _Locked:
 
     def _close(self) -> None:
         self._locks.release()
-        self._pool.close()
+        self.pool.close()
 
 
 def _durability(situation: Situation) -> Optional[durability.DurabilityStatement]:

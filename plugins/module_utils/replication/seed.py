@@ -35,6 +35,7 @@ from ..server.locks import Locks
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import Member, Observation
 from ..topology.observe import Members
+from ..topology.primary_watch import yielding
 from ..topology.withdrawal_queries import read_withdrawals
 from .attach import attach_planner
 from .effects import ExecutionOptions
@@ -258,7 +259,7 @@ class _Seeding:
             return self._wait_and_finish(self._request.under_way, None)
         verdict, observation, facts = self._decide()
         if isinstance(verdict, Ready):
-            return self._clone()
+            return self._clone(observation)
         return self._without_new_clone(verdict, observation, facts)
 
     def _without_new_clone(
@@ -275,10 +276,11 @@ class _Seeding:
             return self._wait_and_finish(PreparedClone(verdict.donor), None)
         raise defect("an unknown clone verdict")
 
-    def _clone(self) -> SeedReport:
+    def _clone(self, before: Observation) -> SeedReport:
         """Plan again under the lock, start the copy, and release the lock once it has begun."""
         name = self._request.recipient
-        with _Locked(self._members, self._login, self._cluster, self._connect_timeout, self._pool):
+        locked = _Locked(self._members, self._login, self._cluster, self._connect_timeout, self._pool)
+        with yielding(before, locked.pool, lambda: self._pool), locked:
             verdict, observation, facts = self._decide()
             followed = self._start(verdict, observation, facts) if isinstance(verdict, Ready) else None
         if not isinstance(verdict, Ready) or followed is None:
@@ -401,23 +403,23 @@ class _Locked:
     def __init__(
         self, members: Sequence[Member], login: Login, cluster: str, connect_timeout: float, pool: Members
     ) -> None:
-        self._pool = Members(
+        self.pool = Members(
             members,
             login,
             connect_within=connect_timeout,
             program=f"{PROGRAM} clone on {socket.gethostname()} pid {os.getpid()}",
         )
-        self._locks = Locks(self._pool, cluster, within=connect_timeout + 1)
+        self._locks = Locks(self.pool, cluster, within=connect_timeout + 1)
         self._names = list(pool.observe([m.name for m in members], within=connect_timeout + 1).states)
 
     def __enter__(self) -> Callable[[], None]:
         try:
             self._locks.take(self._names, len(self._names))
         except HaError:
-            self._pool.close()
+            self.pool.close()
             raise
         return self._locks.check
 
     def __exit__(self, *_exception: object) -> None:
         self._locks.release()
-        self._pool.close()
+        self.pool.close()

@@ -85,6 +85,12 @@ class Pool:
         self._sessions: dict[str, Session] = {}
         self._adopted: dict[str, Session] = {}
         self._pinned: set[str] = set()
+        self._aborted = False
+
+    def separate(self, name: str, *, connect_within: float) -> Pool:
+        """Return a new pool with only this member."""
+        login = self._logins.get(name, self.login)
+        return Pool([self.member(name)], login, connect_within=connect_within, program=self._program)
 
     def member(self, name: str) -> Member:
         for member in self.members:
@@ -119,6 +125,7 @@ class Pool:
         :raises ConnectFailed: if no connection can be opened.
         :raises StatementFailed: ``lock_lost`` if a pinned connection is broken.
         """
+        self._require_not_aborted(name)
         current = self._sessions.get(name)
         if current is not None and current.usable:
             return current
@@ -141,7 +148,20 @@ class Pool:
             batches=self._batches,
         )
         self._sessions[name] = opened
+        self._require_not_aborted(name)
         return opened
+
+    def abort(self) -> None:
+        """Cut all connections, and hand out no more. Safe to call from any thread."""
+        self._aborted = True
+        for session in list(self._sessions.values()):
+            session.abort()
+
+    def _require_not_aborted(self, name: str) -> None:
+        if self._aborted:
+            raise StatementFailed(
+                "lock_lost", f"{name}: this run was aborted", evidence={"member": name}, next_step="Run again."
+            )
 
     def _check_adopted(self, name: str) -> Optional[Session]:
         session = self._adopted.pop(name, None)

@@ -550,6 +550,13 @@ class Session:
         connection._sock = connection._rfile = None
         return taken
 
+    def abort(self) -> None:
+        """Cut the connection from any thread, which also ends a statement's wait. ``close`` would wait for that."""
+        if (connected := getattr(self._connection, "_sock", None)) is not None:
+            with suppress(OSError):
+                # The method of a TLS socket would first turn off the encryption.
+                socket.socket.shutdown(connected, socket.SHUT_RDWR)
+
     def close(self) -> None:
         """Close the connection immediately, without sending COM_QUIT, which could block."""
         connection, self._connection = self._connection, None

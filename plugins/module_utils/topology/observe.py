@@ -72,6 +72,7 @@ class Members(Pool):
             host, label = self.member(name).host, f"the sidecar witness of {name}"
             session = Session.connect(label, host, port, self.login, within=self._connect_within, program=self._program)
             self._sidecars[name] = session
+        self._require_not_aborted(name)
         return session
 
     def read(self, name: str, *, within: float) -> ServerState:
@@ -104,6 +105,11 @@ class Members(Pool):
             return witness.with_sidecar(state, no_answer(name, found, asked_at))
         message = f"the sidecar witness of {name}: no response within {within:.1f} s"
         return witness.with_sidecar(state, NoAnswer(name, TIMED_OUT, message, 0, asked_at, time.monotonic()))
+
+    def abort(self) -> None:
+        super().abort()
+        for session in list(self._sidecars.values()):
+            session.abort()
 
     def close(self) -> None:
         super().close()

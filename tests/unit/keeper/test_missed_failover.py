@@ -55,14 +55,17 @@ def test_service_is_started_once_and_only_after_heartbeats_have_stopped(monkeypa
 
 
 @pytest.mark.parametrize(
-    ("restarted", "still_registered", "starts"), [(False, False, True), (True, False, False), (False, True, False)]
+    ("restarted", "still_registered", "applier", "starts"),
+    [(False, False, "", True), (True, False, "", False), (False, True, "ON", False), (False, True, "", True)],
 )
-def test_primary_that_was_closed_and_then_replaced_starts_the_service(monkeypatch, restarted, still_registered, starts):
+def test_primary_that_was_closed_and_then_replaced_starts_the_service(
+    monkeypatch, restarted, still_registered, applier, starts
+):
     members = (registered(1, acknowledges=still_registered), registered(2), registered(3))
     peer = SimpleNamespace(term=dataclasses.replace(NEW, members=members), close=lambda: None)
     samples = [
         Sample(uuid(1), uuid(1), read_only=False, uptime=50),
-        Sample(uuid(1), uuid(1), uptime=5 if restarted else 70),
+        Sample(uuid(1), uuid(1), applier=applier, uptime=5 if restarted else 70),
     ]
     monkeypatch.setattr(missed_failover, "read_sample", lambda _session: samples.pop(0))
     monkeypatch.setattr(missed_failover, "read_term", lambda session: session.term)

@@ -184,7 +184,7 @@ def site(tmp_path: Path) -> Iterator[MaintenanceSite]:
     made.end()
 
 
-def test_failover_waits_for_running_operation_then_starts(site: MaintenanceSite) -> None:
+def test_running_operation_excludes_everything_but_the_failover_of_a_dead_primary(site: MaintenanceSite) -> None:
     site.start()
     site.wait_until_healthy()
     site.done.go_on.clear()
@@ -203,12 +203,11 @@ def test_failover_waits_for_running_operation_then_starts(site: MaintenanceSite)
             again()
         assert caught.value.code == "recovery_running"
     site.kill()
-    time.sleep(0.7)
-    assert not site.failover.calls, "a failover ran during an operation"
+    site.until(lambda: site.failover.calls, "the failover")
+    assert not results
     site.done.go_on.set()
     other.join(TIMEOUT)
     assert results[0]["outcome"] == "done"
-    site.until(lambda: site.failover.calls, "the failover that was due")
     assert any("take_out of db3, requested by ann: new disk" in line for line in site.lines)
 
 

@@ -53,6 +53,8 @@ class Connection:
     def close(self) -> None:
         self._open = False
 
+    abort = close
+
     def call(self, work: Callable[[], Any], within: float) -> Any:
         """Do something on the server in one round trip. If a fault strikes meanwhile, only the response is lost."""
         self._within = within

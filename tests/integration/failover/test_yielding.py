@@ -1,0 +1,89 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""On real servers, other runs yield to a failover, and a crashed primary waits for it."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+
+import pytest
+import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts, Replica
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
+from waiting import eventually
+
+DEATHS = ["kill", pytest.param("pause", marks=pytest.mark.long)]
+
+
+@contextlib.contextmanager
+def dead(server, how):
+    scratch.docker(how, server.container)
+    try:
+        yield
+    finally:
+        if how == "pause":
+            server.kill()
+
+
+def runs(server, statement):
+    return any(statement in (row["Info"] or "") for row in server.sql("SHOW FULL PROCESSLIST"))
+
+
+@pytest.mark.parametrize("how", DEATHS)
+def test_switchover_keeps_all_replicas_while_it_waits_and_yields(lossless, how):
+    cluster, failover = lossless(3)
+    s1, s2, _s3 = cluster.servers
+    s1.sql("CREATE DATABASE app", "CREATE TABLE app.entry (id INT PRIMARY KEY)")
+    s2.catches_up(s1)
+    with s2.connected() as reader:
+        reader.cursor().execute("LOCK TABLES app.entry READ")
+        s1.sql("INSERT INTO app.entry VALUES (1)")
+        switchover = failover.start(mode="planned", primary="s2", stall_timeout=600)
+        eventually(lambda: runs(s2, "WAIT_FOR_EXECUTED_GTID_SET") or switchover.poll() is not None)
+        assert switchover.poll() is None, failover.result(switchover)
+        assert s1.status("Rpl_semi_sync_source_clients") == "2"
+        with dead(s1, how):
+            assert failover.result(switchover)["code"] == "primary_lost"
+            reader.cursor().execute("UNLOCK TABLES")
+            report = failover(mode="emergency")
+    assert (report.get("zero_loss"), report.get("resumed")) == ("proven", ""), report
+
+
+@pytest.mark.parametrize("how", DEATHS)
+def test_member_operation_yields_in_the_middle_of_a_statement(lossless, monkeypatch, how):
+    cluster, failover = lossless(3)
+    s1, _s2, s3 = cluster.servers
+    monkeypatch.setattr(
+        StepExecutor, "do", lambda self, *_step: self._pool.session("s3").query("DO SLEEP(600)", within=600)
+    )
+    operation = in_background(lambda: cluster.maintain("take_out", "s3"))
+    eventually(lambda: runs(s3, "DO SLEEP"))
+    with dead(s1, how):
+        report = failover(mode="emergency")
+    assert report.get("zero_loss") == "proven", report
+    assert operation.exception(timeout=30).code == "primary_lost"
+
+
+@pytest.mark.long
+def test_crashed_primary_waits_beyond_its_timeout_for_a_running_failover(lossless):
+    cluster, failover = lossless(3)
+    s1, s2, s3 = cluster.servers
+    own = s1.uuid
+    s1.sql("CREATE DATABASE app", "CREATE TABLE app.entry (id INT PRIMARY KEY)")
+    for replica in (s2, s3):
+        replica.catches_up(s1)
+        # Without a binlog, so that only the appliers are slow.
+        trigger = "CREATE TRIGGER app.slow BEFORE INSERT ON app.entry FOR EACH ROW DO SLEEP(15)"
+        replica.sql("SET sql_log_bin = 0, GLOBAL super_read_only = 0", trigger, "SET GLOBAL super_read_only = 1")
+    s1.sql("SET binlog_format = STATEMENT", "INSERT INTO app.entry VALUES (1)")
+    s1.kill()
+    running = failover.start(mode="emergency", stall_timeout=60)
+    eventually(lambda: s2.replica()["Replica_IO_Running"] == "No")
+    began = time.monotonic()
+    with contextlib.closing(Members(cluster.members([s2, s3]), cluster.login)) as pool:
+        found = peers.ask(pool, own, PeerTimeouts(2, 1), print, cluster="scratch")
+    assert isinstance(found, Replica) and time.monotonic() - began > 2
+    assert failover.result(running)["new_primary"] == found.primary.name
