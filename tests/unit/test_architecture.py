@@ -155,6 +155,7 @@ MAY_SLEEP = {
     ("plugins/module_utils/failover/effects.py", "wait"): "a period in which the primary must send nothing",
     ("plugins/module_utils/failover/effects.py", "_until_connected"): "receivers to connect",
     ("plugins/module_utils/failover/effects.py", "wait_for_clients"): "receivers to finish their handshake",
+    ("plugins/module_utils/topology/primary_watch.py", "_wait_for_silence"): "the next ping of the primary",
     ("plugins/module_utils/journal.py", "_lock"): "another run to end",
     ("plugins/module_utils/server/local.py", "_connect"): "mysqld to start",
     ("plugins/module_utils/server/local.py", "resume"): "replication to resume",

@@ -213,7 +213,7 @@ def test_dry_run_is_recorded_once_per_incident() -> None:
 @pytest.mark.parametrize(
     ("name", "broken", "situation"),
     [
-        ("_DEATHS", (), {"attempts": [attempt(PROMOTED, 1.0)]}),
+        ("DEATHS", (), {"attempts": [attempt(PROMOTED, 1.0)]}),
         ("_same_incident", lambda *_a: False, {"attempts": [attempt(FAILED, 300.0, codes=("elected_lost",))]}),
         ("INTERRUPTED", "", {"attempts": [attempt(FAILED, 300.0, term=1, codes=("interrupted",))]}),
     ],

@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 from types import SimpleNamespace
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneResult, PreparedClone
@@ -78,6 +79,8 @@ class Stage:
         stage = self
 
         class Held:
+            pool = mock.Mock()
+
             def __enter__(self) -> None:
                 stage.log.append("lock")
 
