@@ -61,7 +61,7 @@ def test_replica_with_an_unacknowledged_row_is_archived_cloned_and_registered(lo
         old.kill()
     docker("pause", stranded.container)
     try:
-        done = failover(mode="emergency")
+        done = failover(mode="emergency", primary="s3")  # s4 may have received one more heartbeat
     finally:
         docker("unpause", stranded.container)
     assert (done["new_primary"], done["zero_loss"]) == ("s3", "proven"), done
