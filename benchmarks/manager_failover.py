@@ -72,7 +72,9 @@ KINDS = (
 class Outages:
     """Measures the write outages. Call ``take`` repeatedly, with kinds in any order, then ``results``."""
 
-    def __init__(self, cluster: Cluster, runs: int, kinds: Sequence[Kind] = KINDS) -> None:
+    def __init__(self, cluster: Cluster, runs: int, kinds: Sequence[Kind] = KINDS, **load: int) -> None:
+        """:param load: see ``Writer``."""
+        self._load = {"read_timeout": READ_TIMEOUT, **load}
         self._cluster = cluster
         self._manager = Manager(cluster)
         self._rng = random.Random(1)
@@ -103,7 +105,7 @@ class Outages:
         old = cluster.primary()
         manager.ready(old.name)
         known = [entry["id"] for entry in manager.history()]
-        with Writer(cluster.access, prefix=self._prefix, load={"read_timeout": READ_TIMEOUT}) as writer:
+        with Writer(cluster.access, prefix=self._prefix, load=self._load) as writer:
             writer.wait(old.server_uuid, MIN_COMMITS_BEFORE, 60)
             time.sleep(self._rng.uniform(0, MAX_FAULT_DELAY))
             for fault in kind.faults:

@@ -27,6 +27,8 @@ NAME = "proof_cost"
 BASELINE, CURRENT = "2834d3e7", "current"
 FAILOVER_TARGET, RATE_TARGET = 1.05, 0.97
 CLIENTS = 8
+WRITER = {"connections": 1, "fresh_connections": 1, "pause_ms": 30}
+"""Few clients during the failover: on shared cores, their reconnects would hide a difference of 5 %."""
 _LIBRARY = Path("/usr/lib/lossless-mysql-ha-baseline")
 
 
@@ -72,7 +74,7 @@ def _commit_rate(cluster: Cluster, seconds: float) -> float:
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     version, kill, running = cluster.primary().version, KINDS[0], ""
-    outages = {release: Outages(cluster, runs, [kill]) for release in (BASELINE, CURRENT)}
+    outages = {release: Outages(cluster, runs, [kill], **WRITER) for release in (BASELINE, CURRENT)}
     rates: dict[str, list[float]] = {release: [] for release in outages}
     with _baseline_installed(cluster), Watch() as watch:
         for _number, release in alternating(list(outages), runs):
