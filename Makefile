@@ -99,6 +99,10 @@ lab-purge: venv ## like lab-down, and also remove the images
 lab-status: venv ## show the state of each lab host
 	@$(LAB) status
 
+.PHONY: lab-logs
+lab-logs: venv ## print the journals of mysqld and the collection's services on all lab hosts
+	@$(LAB) logs
+
 .PHONY: demo
 demo: lab-up ## deploy a cluster with a manager, crash the primary under load, fail over automatically, print the verdict
 	$(PLAYBOOK) lossless.mysql_ha.site -e mysql_ha_manager_hosts=mysql_control

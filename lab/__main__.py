@@ -63,6 +63,15 @@ def status(args: argparse.Namespace, conf: config.Config) -> int:
     return 0
 
 
+def logs(args: argparse.Namespace, conf: config.Config) -> int:
+    command = ["journalctl", "--output=short-precise", "--unit=mysql", "--unit=lossless-*"]
+    for host in hosts.containers(engine.require(), conf):
+        print(f"=== {host.name}: {host.status}")
+        if host.status == "running":
+            print(hosts.execute(host, command, check=False))
+    return 0
+
+
 def shell(args: argparse.Namespace, conf: config.Config) -> int:
     client = engine.require()
     if args.command == "exec":
@@ -145,6 +154,7 @@ def parser() -> argparse.ArgumentParser:
     add("up", "start the lab, installing and building anything that is missing", up)
     add("down", "remove hosts, network and data; stop the engine if a lab started it", down)
     add("purge", "like down, and also remove the lab images", down)
+    add("logs", "print the journals of mysqld and the collection's services on all hosts", logs)
     add("status", "show the state of each host", status)
     add("engine", "ensure that a Docker engine is running, without starting hosts", start_engine)
     add("inventory", "print the inventory", show_inventory)

@@ -69,6 +69,8 @@ def run(seeds: Sequence[int], directory: Path, run_target: Make = make) -> bool:
             row[target] = PASSED if run_target(target, seed, directory / f"{seed}-{target}.log") else FAILED
             stored.write_text(json.dumps(rows))
             (directory / "results.md").write_text(table(rows))
+            if row[target] == FAILED:
+                run_target("lab-logs", seed, directory / f"{seed}-{target}-hosts.log")
         if row == all_passed:
             run_target("lab-down", seed, directory / "lab-down.log")
     print(f"{table(rows)}Table and logs: {directory}")

@@ -38,3 +38,9 @@ def test_second_run_repeats_the_failed_and_the_interrupted_lab_on_new_hosts(tmp_
 def test_hosts_that_cannot_be_removed_are_not_tested(tmp_path):
     with pytest.raises(SystemExit, match="cannot remove the previous lab"):
         release_check.run(COVERING_SEEDS, tmp_path, lambda target, _seed, _log: target != "lab-down")
+
+
+def test_journals_of_a_failed_lab_are_saved_before_it_is_removed(tmp_path):
+    ran = []
+    release_check.run(COVERING_SEEDS[:2], tmp_path, lambda target, _seed, _log: ran.append(target) or target != "demo")
+    assert ran[:5] == ["lab-down", "system", "demo", "lab-logs", "lab-down"]

@@ -544,7 +544,9 @@ def result_as_expected(drill: Drill) -> Finding:
     did = "promoted " + str(result.get("new_primary")) if drill.promoted else "promoted no server"
     refused = bool(result.get("refused"))
     holds = (refused and not drill.promoted) if drill.expectation == REFUSE else (drill.promoted and not refused)
-    return Finding(name, holds, f"expected: {drill.expectation}; the failover {did}{' and refused' if refused else ''}")
+    why = "" if holds else "".join(f" ({reason})" for reason in format_reasons(result.get("reasons")))
+    did += " and refused" if refused else ""
+    return Finding(name, holds, f"expected: {drill.expectation}; the failover {did}{why}")
 
 
 def zero_loss_as_expected(drill: Drill) -> Finding:

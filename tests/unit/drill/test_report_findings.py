@@ -288,6 +288,11 @@ def test_mutant_of_a_refusal_fails(name: str, change: Mutation, holds: Any) -> N
     assert report.assemble(drill)["verdict"] == "fail"
 
 
+def test_unexpected_refusal_is_given_with_its_reasons() -> None:
+    drill = mutant(put("expectation", "failover"), samples.refusal)
+    assert findings.format_reasons(drill.failover["reasons"])[0] in findings.result_as_expected(drill).evidence
+
+
 def test_loss_after_a_proven_failover_is_a_violation() -> None:
     result = report.assemble(mutant(put(*PRIMARY, "lost", samples.listed(7, 8))))
     assert (result["zero_loss"], result["lost"], result["verdict"]) == ("violated", 2, "fail")
