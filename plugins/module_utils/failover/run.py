@@ -208,10 +208,13 @@ def _run_under_host_lock(run: Run, waited: Optional[HaError]) -> Report:
 
 
 def _lock(run: Run, start: Start, observation: Observation) -> tuple[Start, Observation]:
-    """Take the cluster lock. After a wait, plan again, and yield if its holder has replaced the primary."""
+    """Take the cluster lock. Return the plan and the poll that hold under it."""
     waited = _take(run, lambda: run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait))
-    if waited is None:
-        return start, observation
+    return _plan_again(run, start, waited) if waited else (start, observation)
+
+
+def _plan_again(run: Run, start: Start, waited: HaError) -> tuple[Start, Observation]:
+    """:raises HaError: ``waited``, if the lock's last holder has replaced the primary, or a failover is now refused."""
     observation, diagnosis = run.poll()
     again = plan.check_preconditions(run.request, observation, diagnosis)
     if isinstance(again, Refusal) or again.term.term != start.term.term:
