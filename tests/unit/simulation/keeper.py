@@ -47,12 +47,14 @@ class Keeper:
         self._tenure: fence_plan.Tenure | None = None
         self._reports: dict[str, fence_plan.PeerReport] = {}
         self._applied: Heartbeat | None = None
-        self._missed_term = 0
+        self._missed_term, self._writable_in_boot = 0, -1
         self._sent_at = self._polled_at = self._looked_at = self._applied_at = 0.0
 
     def tick(self) -> None:
         server = self._server
         self._checkpoints.tick()
+        if not server.read_only:
+            self._writable_in_boot = server.boots
         if self._world.scheduler.now - self._looked_at >= missed_failover.POLL_EVERY:
             self._look_for_missed_failover()
         if server.read_only and not server.offline and not self.holds:
@@ -171,7 +173,8 @@ class Keeper:
     def _look_for_missed_failover(self) -> None:
         server, own, now = self._server, self._server.data.term, self._world.scheduler.now
         self._looked_at, channel = now, server.channel
-        if server.status != RUNNING or own is None or (channel is None and not server.source_enabled):
+        was_primary = server.source_enabled or self._writable_in_boot == server.boots
+        if server.status != RUNNING or own is None or (channel is None and not was_primary):
             return
         applied = server.data.heartbeats.get(own.primary_uuid)
         if applied is not self._applied:
