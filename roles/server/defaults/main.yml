@@ -46,7 +46,7 @@ server_max_connections: 500
 server_binlog_basename: binlog
 server_relay_log_basename: relay-bin
 server_binlog_retention: 604800
-server_replica_parallel_workers: 4
+server_replica_parallel_workers: "{{ [[4 * ansible_facts.processor_nproc | default(1) | int, 32] | max, 64] | min }}"
 server_settings: {}
 
 # --- durability, restarts and the pre-start check ---

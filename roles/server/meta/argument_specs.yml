@@ -167,7 +167,8 @@ argument_specs:
         type: int
       server_replica_parallel_workers:
         description:
-          - The number of applier worker threads on a replica.
+          - The number of applier worker threads on a replica. By default four for each CPU, from 32 to 64.
+          - A change restarts the applier, not mysqld.
         type: int
       server_settings:
         description:
@@ -227,7 +228,7 @@ argument_specs:
         type: float
       server_automatic_clone:
         description:
-          - Whether a semi-sync replica that has applied unacknowledged transactions of an old primary archives them and is
+          - Whether an old primary or a semi-sync replica that has committed unacknowledged transactions archives them and is
             cloned without an operator. The clone account's password is then stored on the database hosts.
         type: bool
       server_archive_directory:

@@ -11,6 +11,19 @@
     mode: "0644"
   when: __server_include_file != ''
 
+- name: Configure | Apply the tuning options that need no restart
+  ansible.builtin.command:
+    argv: >-
+      {{ __server_run_module + [__server_package ~ '.replication.tuning', '--config', __server_config,
+                                '--socket', server_socket, '--cluster', server_cluster] }}
+    stdin: "{{ lookup('ansible.builtin.template', 'lossless.cnf.j2') }}"
+    stdin_add_newline: false
+  register: __server_tuned
+  changed_when: __server_tuned.stdout != ''
+  when:
+    - not ansible_check_mode and __server_access.answers and __server_host.paths[__server_config].exists
+    - __server_host.contents[__server_config] != lookup('ansible.builtin.template', 'lossless.cnf.j2')
+
 # systemd loads the drop-in before the option file is written: a server restarted in between would run without its
 # binlog.
 - name: Configure | Install the option file, the pre-start check and the rejoin service

@@ -7,6 +7,7 @@
     paths: >-
       {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile, server_socket,
                                  __server_sidecar_config] }}
+    contents: ["{{ __server_config }}"]
     units: ["{{ __server_unit }}"]
     commands:
       admin_address: [getent, ahosts, "{{ server_admin_address }}"]

@@ -9,6 +9,12 @@ __server_print_defaults: "{{ __server_host.commands.options }}"
 __server_draft: "{{ __server_config }}.draft"
 # Set binlog_format explicitly if my_print_defaults is missing or another option file sets it.
 __server_format_elsewhere: "{{ __server_print_defaults.rc != 0 or __server_print_defaults.stdout is search('(?m)^--binlog[-_]format') }}"
+# On a host without hard disks, unless the operator has set innodb_io_capacity or its maximum.
+__server_sets_io_capacity: >-
+  {{ ansible_facts.devices | default({}) | dict2items | selectattr('key', 'match', 'sd|vd|xvd|nvme')
+     | selectattr('value.rotational', 'eq', '1') | list | length == 0
+     and __server_print_defaults.stdout is not search('(?m)^--innodb[-_]io[-_]capacity')
+     and server_settings | select('search', 'innodb[-_]io[-_]capacity') | list | length == 0 }}
 # Whether mysqld reads the collection's option file: the role includes it, or an option unique to that file is visible.
 __server_is_included: "{{ __server_include_file != '' or '--create_admin_listener_thread=' in __server_print_defaults.stdout }}"
 # A MySQL installed from a tarball locates its plugins and messages through these options in the existing option files.

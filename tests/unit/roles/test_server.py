@@ -47,6 +47,7 @@ VALUES: dict[str, Any] = {
     "server_stop_timeout": 600,
     "__server_tls_directory": "/etc/lossless-mysql-ha/tls",
     "__server_has_keyring": False,
+    "__server_sets_io_capacity": True,
 }
 
 
