@@ -16,6 +16,7 @@
         lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
         city: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_continue_in') }}"
         decided_by: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_decided_by') }}"
+        switchover_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout') }}"
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
         # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"

@@ -71,10 +71,16 @@ options:
       - Time limit in seconds for which a switchover may block writes before it rolls back.
     type: float
     default: 2.0
+  switchover_timeout:
+    description:
+      - Time limit in seconds for the target of a switchover to catch up. Meanwhile writes continue, slowed by flow
+        control if necessary.
+    type: float
+    default: 120.0
   stall_timeout:
     description:
-      - Seconds without progress after which the applier of the elected server counts as stalled. There is no time limit
-        while it makes progress.
+      - Seconds without progress after which the applier of the elected server counts as stalled. In mode
+        V(emergency), there is no time limit while it makes progress.
       - Work on one long statement or one large transaction counts as progress. Waiting for a lock or for disk space
         does not.
       - In mode V(emergency), a client session that holds such a lock is killed after two seconds. The result names the
@@ -252,6 +258,7 @@ REQUEST_OPTIONS = (
     "accept_data_loss",
     "lower_k",
     "block_budget",
+    "switchover_timeout",
     "stall_timeout",
     "deadline",
     "lock_wait",
@@ -268,6 +275,7 @@ SPEC = dict(
     decided_by={"type": "str", "default": ""},
     accept_data_loss={"type": "str", "default": ""},
     lower_k={"type": "str", "choices": ["never", "to_remaining"], "default": "never"},
+    switchover_timeout={"type": "float", "default": 120.0},
     block_budget={"type": "float", "default": 2.0},
     stall_timeout={"type": "float", "default": 10.0},
     deadline={"type": "float", "default": 1.5},

@@ -139,6 +139,11 @@ def seconds(value: Any) -> float:
     return found
 
 
+def seconds_or_off(value: Any) -> float:
+    """Parse a time limit that 0, or a word such as off, disables."""
+    return 0.0 if str(value).strip().lower() in ("off", "no", "false") else seconds(value)
+
+
 def milliseconds(value: Any) -> float:
     """Parse a round-trip time, which may have a unit."""
     found = parse_milliseconds(value)

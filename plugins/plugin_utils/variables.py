@@ -134,6 +134,7 @@ VARIABLES: Mapping[str, Variable] = {
     # safety
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
     "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory", "witness"), "disk"),
+    "mysql_ha_max_failover_lag": Variable(values.seconds_or_off, 2.0),
     "mysql_ha_witness_hosts": Variable(values.joined, "mysql_witness"),
     "mysql_ha_witness_port": Variable(values.number(1024, 65535), 3316),
     "mysql_ha_witness_max_size": Variable(values.number(1), 10240),
@@ -158,6 +159,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_seed": Variable(values.one_of("clone", "backup"), "clone"),
     "mysql_ha_seed_port": Variable(values.number(1, 65535), 3306),
     "mysql_ha_lock_wait": Variable(values.seconds, 15.0),
+    "mysql_ha_switchover_timeout": Variable(values.seconds, 120.0),
     "mysql_ha_block_budget": Variable(values.seconds, 2.0),
     # InnoDB Cluster
     "mysql_ha_innodb_cluster": Variable(values.yes_no, False),

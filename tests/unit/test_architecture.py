@@ -51,13 +51,14 @@ PACKAGES: dict[str, frozenset[str]] = {
     "topology": frozenset({"base", "server"}),
     "binlog": frozenset({"base"}),
     "rows": frozenset({"base", "server"}),
+    "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING,
-    "replication": _READING | {"binlog", "clone"},
+    "replication": _READING | {"binlog", "clone", "service_runner"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"},
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
-    | {"durable_file", "relay_log_report"},
+    | {"durable_file", "relay_log_report", "flow_control"},
     "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
     # The caller runs the consistency check on the copy: a backup that verifies itself proves nothing.
@@ -77,12 +78,12 @@ PACKAGES: dict[str, frozenset[str]] = {
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
-    "group": _READING | {"clone", "journal"} | _SERVICE,
+    "group": _READING | {"clone", "journal", "flow_control"} | _SERVICE,
     "router": frozenset({"base", "server"}) | _SERVICE,
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"http_service", "journal", "failover", "group", "hook_environment"},
+    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control"},
 }
 PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}
@@ -145,6 +146,7 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
+    ("plugins/module_utils/rejoin/self_clone.py", "excluded"): "the end of an automatic clone",
     ("plugins/module_utils/rejoin/self_clone.py", "_wait"): "the restart after a clone, or the next attempt",
     ("roles/drill/files/manager_client.py", "wait_for"): "the manager to act",
     ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",

@@ -24,7 +24,7 @@ from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
 from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
-from ..server.locks import KEEP_EVERY, Locks
+from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
 from ..server.session import ConnectFailed, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
@@ -494,6 +494,10 @@ class LiveEffects:
             evidence={"member": session.name},
             next_step="Run the operation again; it plans from the current state.",
         )
+
+    def tell_flow_control(self, name: str, request: str) -> None:
+        """Pass a request to the primary's keeper (see ``CATCH_UP_PREFIX``). It ends with this run's connection."""
+        self._session(name).execute("DO GET_LOCK(%s, 0)", (CATCH_UP_PREFIX + request,), within=self._deadline)
 
     def close_writes(self, name: str, budget: float) -> None:
         """Block writes within ``budget`` seconds, or leave the server writable.

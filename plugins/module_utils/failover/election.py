@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from types import MappingProxyType
 from typing import Mapping, Optional, Sequence, Union
 
@@ -31,6 +32,11 @@ CATCH_UP_LIMIT = 1000
 while it fetches them.
 """
 
+LAG_TOLERANCE = 1.25
+"""Seconds by which a server's applier may be behind another's without losing the benefit of its priority or city. That
+is two heartbeats, and not three.
+"""
+
 
 def elect_new_primary(
     request: Request,
@@ -46,8 +52,8 @@ def elect_new_primary(
     A server with errant transactions is not a candidate, and what it received is ignored. One that did not receive
     everything is a candidate if another can be its donor. Prefer in this order: one that is already partly promoted
     (writable), the requested one, one whose settings keep everything it receives, one that lacks at most
-    ``CATCH_UP_LIMIT`` transactions, the higher priority, the old primary's city, fewer missing transactions, the
-    smaller apply backlog, the name.
+    ``CATCH_UP_LIMIT`` transactions, one within ``LAG_TOLERANCE``, the higher priority, the old primary's city, fewer
+    missing transactions, the smaller apply backlog, the name.
 
     :param servers: the semi-sync replicas whose receivers are stopped.
     :param excluded: servers that failed to apply or fetch earlier in this run, and why.
@@ -101,6 +107,10 @@ def elect_new_primary(
             )
         )
     priority = {m.name: m.priority for m in members}
+    applied = {s.name: _applied_until(s, start) for s in able}
+    # A server that must fetch transactions also waits for its donor's applier.
+    by_donor = max((math.inf if s.witness else applied[s.name] for s in donors), default=math.inf)
+    ready = {s.name: applied[s.name] if s in complete else min(applied[s.name], by_donor) for s in candidates}
     best = min(
         candidates,
         key=lambda s: (
@@ -108,6 +118,7 @@ def elect_new_primary(
             s.name != request.primary,
             bool(promotion_blockers(s.settings)),
             len(received - s.received) > CATCH_UP_LIMIT,
+            bool(s.unapplied) and ready[s.name] < max(ready.values()) - LAG_TOLERANCE,
             -priority.get(s.name, 0),
             not in_primary_city(start.term, s.server_uuid),
             len(received - s.received),
@@ -123,6 +134,11 @@ def elect_new_primary(
     if best.unapplied:
         why.append(f"{len(best.unapplied)} transactions left to apply")
     return Elected(best.name, best.server_uuid, received, tuple(why))
+
+
+def _applied_until(state: ServerState, start: Start) -> float:
+    """Return when the old primary wrote the last heartbeat that this server has applied."""
+    return next((beat.written_at for beat in state.heartbeats if beat.server_uuid == start.old_primary_uuid), 0.0)
 
 
 def dispensable_outlier(start: Start, servers: Sequence[ServerState], errant: Mapping[str, GtidSet]) -> Optional[str]:

@@ -36,6 +36,7 @@ class Request:
     * ``accept_data_loss``: the name of the operator who accepts a promotion without a zero-loss proof; empty if none
       does.
     * ``block_budget``: how long a switchover may block writes.
+    * ``switchover_timeout``: how long its target may take to catch up before that.
     * ``stall_timeout``: how long the applier of the elected server may make no progress.
     * ``never``: members that are promoted only when requested by name.
     * ``quiet``: received-heartbeat counts, by server_uuid, of the semi-sync replicas that the manager has already seen
@@ -63,6 +64,7 @@ class Request:
     unreachable: tuple[str, ...] = ()
     decided_by: str = ""
     committed: str = ""
+    switchover_timeout: float = 120.0
 
 
 @dataclasses.dataclass(frozen=True)

@@ -14,6 +14,7 @@ from ..errors import HaError, combine_errors
 from ..gtid import GtidSet
 from ..journal import END
 from ..refusal import Refusal
+from ..server.locks import CAUGHT_UP
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
 from ..topology.primary_watch import primary_lost
@@ -29,10 +30,8 @@ VIP_RELEASE_SECONDS = 0.25
 a second and blocks all reads of global variables. The keeper there, which polls constantly, must see first that its
 server is read-only, or it keeps the VIP for that long.
 """
-_CATCH_UP_RATIO = 0.9
-"""The longest that a catch-up round may take relative to the previous one. All rounds total at most ten times the
-first.
-"""
+SETTLE_SECONDS = 3.0
+"""Seconds for which a target that is within ``block_budget`` may try to get closer."""
 
 
 def move_primary(run: Run, start: Start, observation: Observation) -> Report:
@@ -55,12 +54,14 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         with run.phase("prepare"):
             run.unblock_appliers(state for name, state in states.items() if name != start.old_primary)
             # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
-            _catch_up(run, start)
+            _tell_flow_control(run, start, target.server_uuid)
+            _catch_up(run, start, run.request.switchover_timeout)
             moved = ahead
             _repoint_all(run, [states[n] for n in ahead], run.member(start.target))
             # A receiver that connected later would extend the time for which writes are blocked.
             _raise_first(run.effects.connected(ahead))
-            _catch_up(run, start)
+            _catch_up(run, start, SETTLE_SECONDS)
+            _tell_flow_control(run, start, CAUGHT_UP)
         with run.phase("block"):
             run.effects.keep_locks()
             blocked = True
@@ -112,26 +113,49 @@ def _executed(run: Run, start: Start) -> GtidSet:
         raise primary_lost(start.old_primary, error.message) from error
 
 
-def _catch_up(run: Run, start: Start) -> None:
-    """Let the target catch up in rounds while writes continue, until its lag is small or stops shrinking."""
-    before = float("inf")
+def _tell_flow_control(run: Run, start: Start, request: str) -> None:
+    try:
+        run.effects.tell_flow_control(start.old_primary, request)
+    except HaError as error:
+        raise primary_lost(start.old_primary, error.message) from error
+
+
+def _catch_up(run: Run, start: Start, timeout: float) -> None:
+    """Let the target catch up in rounds while writes continue. A round takes as long as writes would be blocked.
+
+    :raises HaError: ``target_behind``, ``primary_lost``.
+    """
+    clock, budget = run.effects.clock, run.request.block_budget
+    deadline = good_enough_at = clock() + timeout
+
+    def poll_primary() -> GtidSet:
+        executed = _executed(run, start)
+        if clock() > deadline + budget:
+            lacks = len(executed - run.effects.executed(start.target))
+            raise _target_behind(start, f"it still lacks {lacks} transactions after {timeout:g} s")
+        return executed
+
     while True:
-        began = run.effects.clock()
-        failure = run.wait_applied(start.target, _executed(run, start), lambda: _executed(run, start))
-        took = run.effects.clock() - began
-        shrinks = took <= before * _CATCH_UP_RATIO
-        if not failure and not shrinks and took > run.request.block_budget:
-            failure = f"it stays {took:.1f} s behind, and writes may be blocked for {run.request.block_budget:g} s"
+        began = clock()
+        failure = run.wait_applied(start.target, poll_primary(), poll_primary)
         if failure:
-            raise HaError(
-                "target_behind",
-                f"cannot switch over: {start.target} is not catching up: {failure}",
-                evidence={"member": start.target},
-                next_step="Nothing was changed. Wait until its replication lag is gone, or choose another server.",
-            )
-        if took < run.request.block_budget / 4 or not shrinks:
+            raise _target_behind(start, failure)
+        took = clock() - began
+        if took < budget / 4 or (took <= budget and clock() >= good_enough_at):
             return
-        before = took
+        if took <= budget:
+            good_enough_at = min(good_enough_at, began + SETTLE_SECONDS)
+        run.effects.keep_locks()
+
+
+def _target_behind(start: Start, why: str) -> HaError:
+    return HaError(
+        "target_behind",
+        f"cannot switch over: {start.target} is not catching up: {why}",
+        evidence={"member": start.target},
+        next_step="Nothing was changed. Wait until its replication lag is gone, choose another server, or raise"
+        " switchover_timeout (mysql_ha_switchover_timeout).",
+    )
 
 
 def _drain(run: Run, start: Start, final: GtidSet) -> None:

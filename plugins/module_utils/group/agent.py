@@ -17,14 +17,29 @@ import time
 from typing import Callable, Optional
 
 from ..errors import HaError
+from ..flow_control.backlog import DEFAULT_LIMIT
+from ..flow_control.poller import Poller
 from ..server.pool import Pool, in_background
 from ..server.session import Login, Session
-from . import events, health, heartbeat, host, metadata, read, recovery, service_report, settings, unproven_restart
+from ..server.state import Member
+from . import (
+    events,
+    flow_control,
+    health,
+    heartbeat,
+    host,
+    metadata,
+    read,
+    recovery,
+    service_report,
+    settings,
+    unproven_restart,
+)
 from .cluster import Cluster
 from .desired_state import RECOVERED, DesiredState
 from .effects import ExecutionOptions
 from .run import converge
-from .state import OFFLINE, PREFIX, SINGLE_PRIMARY, Node, ServiceReport, Snapshot
+from .state import OFFLINE, ONLINE, PREFIX, SINGLE_PRIMARY, Node, ServiceReport, Snapshot
 from .sync_record import SyncRecord
 
 _WITHIN = 2.0
@@ -54,6 +69,7 @@ class Config:
     local: Login
     unit: str
     max_lag: float
+    max_failover_lag: float = DEFAULT_LIMIT
 
 
 class _Timer:
@@ -69,7 +85,7 @@ class _Timer:
 
 
 class Agent:
-    """The group service's state. One thread calls ``tick``, and another runs ``write_heartbeats``."""
+    """The group service. One thread calls ``tick``, and others run ``write_heartbeats`` and ``control_flow``."""
 
     def __init__(self, config: Config, log: Callable[[str], None]) -> None:
         self._config, self._log, cluster = config, log, config.cluster
@@ -79,6 +95,8 @@ class Agent:
         self._recover = True
         """Whether to bring the member back. False while it serves, so that an operator can take it out."""
         self._last: Optional[Node] = None
+        self._online: tuple[Member, ...] = ()
+        """The other online members at the last check by this primary."""
         self._disk_full = self._unproven_restart = ""
         self._sync_record = SyncRecord()
         self._problems: dict[str, str] = {}
@@ -127,6 +145,19 @@ class Agent:
             return f"its heartbeat fails: {self._heartbeat_error}"
         state = self._session().one(_STATE_OF, (self._heartbeat_connection,), within=_WITHIN).get("state")
         return f"its heartbeat is blocked in the state '{state}'" if state else ""
+
+    # --- flow control ------------------------------------------------------------------------------------------------
+    def control_flow(self, end: threading.Event) -> None:
+        config = self._config
+
+        def connect(member: Member) -> Session:
+            return read.pool([member], config.cluster.login, connect_within=_WITHIN).session(member.name)
+
+        def others() -> tuple[Member, ...]:
+            return self._online if self._last and self._last.primary else ()
+
+        with contextlib.closing(self._local_pool(consistency="EVENTUAL")) as pool:
+            flow_control.run(lambda: pool.session(config.name), others, Poller(connect), config.max_failover_lag, end)
 
     # --- one poll ----------------------------------------------------------------------------------------------------
     def tick(self) -> None:
@@ -231,6 +262,8 @@ class Agent:
             self._log(f"{'lagging' if lagging else 'caught up'}: member_weight is {wanted}")
 
     def _do_primary_duties(self, own: Node, seen: Snapshot) -> None:
+        online = {name for name, each in seen.nodes.items() if each.state == ONLINE and name != own.name}
+        self._online = tuple(each for each in seen.members if each.name in online)
         for uuid, hidden in health.rotation_changes(own, seen, self._config.max_lag).items():
             metadata.set_hidden_for_lag(self._session(), uuid, hidden, within=_WITHIN)
             member = seen.by_uuid(uuid)

@@ -17,7 +17,7 @@ from ..server.read import read_log, read_state
 from ..server.schema import SCHEMA
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer
-from . import heartbeat, metadata, service_report, settings
+from . import flow_control, heartbeat, metadata, service_report, settings
 from .state import ONLINE, PREFIX, Accounts, Node, Peer, Snapshot, Tables, address
 from .writers import EVERYWHERE
 
@@ -90,6 +90,7 @@ def node(session: Session, *, within: float) -> Node:
         heartbeats=heartbeat.read(session, within=deadline.left),
         report=service_report.read(session, within=deadline.left),
     )
+    found = dataclasses.replace(found, variables=flow_control.configured_variables(found))
     lost_quorum = found.state == ONLINE and not found.has_quorum
     return with_checkpoint_age(session, found, within=deadline.left) if lost_quorum else found
 

@@ -14,10 +14,12 @@ from typing import Optional, Sequence
 
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, read_private
 from ..errors import HaError
+from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import Member
 from ..service_log import log_plain
 from ..service_runner import EXIT_CONFIG, argument_parser
+from . import flow_control, read
 from .agent import Agent, Config
 from .cluster import Cluster
 from .effects import ExecutionOptions
@@ -29,6 +31,7 @@ _OPTIONAL = {
     "socket": (str, "/run/mysqld/mysqld.sock"),
     "unit": (str, "mysql"),
     "max_lag": (NUMBER, 10.0),
+    "max_failover_lag": (NUMBER, DEFAULT_LIMIT),
     # The library's digest. It makes an update of the library a change of this file.
     "library": (str, ""),
 }
@@ -49,18 +52,26 @@ def parse(text: str, path: str) -> Config:
         local=Login("root", unix_socket=values["socket"]),
         unit=values["unit"],
         max_lag=float(values["max_lag"]),
+        max_failover_lag=float(values["max_failover_lag"]),
     )
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser = argument_parser(None, "Keep this host's MySQL server in its InnoDB Cluster.")
-    path = parser.parse_args(arguments).config
+    parser.add_argument("--release", metavar="SOCKET", help="restore the flow control threshold there, and exit")
+    options = parser.parse_args(arguments)
+    if options.release:
+        pool = read.pool([Member("local", "localhost")], Login("root", unix_socket=options.release), connect_within=2.0)
+        flow_control.set_threshold(lambda: pool.session("local"), None)
+        return 0
+    path = options.config
     end = threading.Event()
     try:
         text = read_private(path, _HOW)
         agent = Agent(parse(text, path), log_plain)
         heartbeats = threading.Thread(target=agent.write_heartbeats, args=(end,), name="heartbeat", daemon=True)
         heartbeats.start()
+        threading.Thread(target=agent.control_flow, args=(end,), name="flow-control", daemon=True).start()
         while read_private(path, _HOW) == text and heartbeats.is_alive():
             agent.tick()
             # Add jitter, so that hosts that booted together do not try to recover the group in step.

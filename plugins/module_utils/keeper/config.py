@@ -8,6 +8,7 @@ from typing import Any, Mapping, Optional
 
 from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
+from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from . import address, lease, status
 from .fencing import SparedAccounts
@@ -43,6 +44,7 @@ class Config:
     health_address: str = ""
     health_port: int = 0
     hook: Optional[Hook] = None
+    max_failover_lag: float = DEFAULT_LIMIT
 
     @property
     def login(self) -> Login:
@@ -89,6 +91,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "hook": (list, []),
     "hook_timeout": (NUMBER, Hook.timeout),
     "hook_interval": (NUMBER, Hook.interval),
+    "max_failover_lag": (NUMBER, DEFAULT_LIMIT),
     **{name: (NUMBER, default) for name, default in _TIMING.items()},
 }
 _ADDRESS_KEYS: Mapping[str, Kind] = {"address": str, "interface": str}
@@ -118,6 +121,8 @@ def parse(text: str, path: str = PATH) -> Config:
     for name in ("statement_deadline", "heartbeat_deadline", "hook_timeout"):
         if values[name] <= 0:
             raise document.invalid((name,), f"{name} must be greater than 0")
+    if values["max_failover_lag"] < 0:
+        raise document.invalid(("max_failover_lag",), "max_failover_lag must not be negative")
     for user in values["spared_users"]:
         if not isinstance(user, str) or not user:
             raise document.invalid(("spared_users",), "spared_users must be a list of account names")
@@ -149,6 +154,7 @@ def parse(text: str, path: str = PATH) -> Config:
         health_address=values["health_address"],
         health_port=values["health_port"],
         hook=_hook(document, values, addresses),
+        max_failover_lag=float(values["max_failover_lag"]),
     )
 
 

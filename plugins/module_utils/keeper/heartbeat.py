@@ -106,6 +106,11 @@ class LocalState(SharedState):
         with self._condition:
             self._commit_times.append(seconds)
 
+    def forget_commit_times(self) -> None:
+        """Discard the commit times, which say nothing about the network while flow control delays commits."""
+        with self._condition:
+            self._commit_times.clear()
+
     def fastest_commit(self) -> float:
         """Return the shortest of the last heartbeat commits: the round trip to the replicas, and their fsync."""
         with self._condition:

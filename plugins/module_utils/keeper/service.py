@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """The keeper as a process: ``python3 -m ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.service``.
 
-``--check`` validates the configuration. ``--release`` removes the VIPs and closes the write port; systemd runs it after
-the service has ended, however it ended. Without either it runs until SIGTERM.
+``--check`` validates the configuration. ``--release`` removes the VIPs, closes the write port and ends flow control;
+systemd runs it after the service has ended, however it ended. Without either it runs until SIGTERM.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from .. import relay_log_report
 from ..errors import HaError, combine_errors
+from ..flow_control.poller import Poller
 from ..server.session import Session
 from ..server.state import Member
 from ..service_log import ERROR, INFO, WARNING, log
@@ -26,6 +27,7 @@ from . import (
     checkpoint,
     config,
     fencing,
+    flow_control,
     health_service,
     heartbeat,
     loop,
@@ -302,7 +304,7 @@ def _routing(
 
 
 def release(settings: config.Config) -> None:
-    """Close the write port and remove the VIPs, for a keeper that was killed. Try every step."""
+    """Close the write port, remove the VIPs and end flow control, for a keeper that was killed. Try every step."""
     errors = []
     steps: list[Callable[[], None]] = [functools.partial(_remove_vip, vip) for vip in settings.addresses]
     if settings.write_port is not None:
@@ -317,6 +319,10 @@ def release(settings: config.Config) -> None:
             step()
         except HaError as error:
             errors.append(error)
+    try:
+        flow_control.release(os.path.dirname(settings.status_file), _opener(settings, 2.0, heartbeat.SETTINGS))
+    except HaError as error:
+        log(WARNING, f"cannot end flow control; the next start of mysqld or the keeper does: {error.message}")
     if errors:
         raise combine_errors(errors)
 
@@ -343,6 +349,9 @@ def _start_polling_peers(
     replica_poller.LocalReader(quorum, opener, connect, clock).start()
     MissedFailover(local_state, opener, connect, clock, functools.partial(log, WARNING)).start()
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
+    limits = flow_control.Settings(settings.max_failover_lag, settings.timing, os.path.dirname(settings.status_file))
+    inform = functools.partial(log, INFO)
+    flow_control.FlowControl(limits, local_state, opener, quorum, Poller(connect), clock, inform).start()
 
 
 def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState) -> None:

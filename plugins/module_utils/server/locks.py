@@ -22,6 +22,12 @@ from .session_variables import WAIT_TIMEOUT
 LOCK_SECONDS = 8
 """``wait_timeout`` of a connection that holds a lock. A dead holder's lock is released after this time."""
 
+CATCH_UP_PREFIX = "lossless_ha.catch_up."
+"""With a server_uuid, the named lock on the primary by which a switchover asks flow control to let its target catch up.
+"""
+CAUGHT_UP = "done"
+"""In place of the server_uuid: writes are about to be blocked, which would wait for delayed commits."""
+
 KEEP_EVERY = LOCK_SECONDS / 4
 """Interval in seconds between keep-alive rounds. A round waits at most this long for its slowest member, so a
 connection is never idle for more than half of ``LOCK_SECONDS``.

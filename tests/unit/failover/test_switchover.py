@@ -154,3 +154,10 @@ def test_catch_up_ends_if_the_lag_does_not_shrink(tmp_path: Path) -> None:
     with pytest.raises(HaError, match="target_behind"):
         Procedure(Busy(cluster, 1.0), cluster.members, Request(PLANNED), Journal(str(tmp_path), "a", "b")).run()
     assert cluster.commit("db1")
+
+
+def test_catch_up_has_a_total_time_limit(tmp_path):
+    cluster, request = Cluster(), Request(PLANNED, switchover_timeout=30)
+    with pytest.raises(HaError, match="after 30 s"):
+        Procedure(Busy(cluster, 0.7), cluster.members, request, Journal(str(tmp_path), "a", "b")).run()
+    assert cluster.commit("db1")

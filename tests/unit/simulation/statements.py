@@ -69,6 +69,11 @@ def _error(session: Connection, errno: int, message: str) -> StatementFailed:
 
 
 # --- advisory locks ---------------------------------------------------------------------------------------------------
+@_statement(r"^DO GET_LOCK")
+def _ask_for_flow_control(session: Connection, sql: str, values: Values) -> Rows:
+    return []
+
+
 @_statement(r"^SELECT GET_LOCK")
 def _get_lock(session: Connection, sql: str, values: Values) -> Rows:
     world, server = session.world, session.server
