@@ -1,7 +1,7 @@
 """Verify that each alert fires in a real Prometheus and that each dashboard panel has data.
 
 A dedicated manager monitors the lab cluster, which gets real faults. A fake backup host reports conditions that would
-take days to develop. The rules have no ``for`` delay here, and the lag threshold is 3 s instead of 300 s. The manager's
+take days to develop. The rules have no ``for`` delay here, and the lag threshold is 3 s instead of 30 s. The manager's
 only hook never responds.
 """
 
@@ -111,7 +111,7 @@ class _Stage:
         )
         rules = (prometheus.MONITORING / "alerts.yml").read_text()
         self.alerts = set(re.findall(r"alert: (\w+)", rules))
-        (_PLACE / "alerts.yml").write_text(re.sub(r" +for: .*\n", "", rules).replace("> 300", "> 3"))
+        (_PLACE / "alerts.yml").write_text(re.sub(r" +for: .*\n", "", rules).replace("> 30\n", "> 3\n"))
         scraped = {"job_name": "mysql_ha", "static_configs": [{"targets": [f"{_LOCALHOST}:{self._ports[0]}"]}]}
         often = {"scrape_interval": "1s", "evaluation_interval": "1s"}
         prometheus_config = {"global": often, "rule_files": ["alerts.yml"], "scrape_configs": [scraped]}
@@ -176,9 +176,10 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
         wait_until(lambda: bool(stage.query(quiet)), deadline=60, what="quiet", hint=lambda: str(stage.firing()))
         checks = [check("quiet", sorted(stage.firing()), "none")]
         _BackupHost.catalogue = _catalogue(name, unhealthy=True)
-        hosts.inject(replicas[0], "applier_held")
-        stage.until("MemberBehind")
-        hosts.heal(replicas[0])
+        for replica in replicas:
+            hosts.inject(replica, "applier_held")
+        stage.until("MemberBehind", "FailoverWouldBeSlow")
+        hosts.heal()
         for action, undo, alert in (
             ("pause", "resume", "ClusterPausedForLong"),
             (f"members/{replicas[0]}/take-out", f"members/{replicas[0]}/bring-back", "MemberOutForLong"),

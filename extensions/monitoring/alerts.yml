@@ -68,13 +68,21 @@ groups:
           summary: "{{ $labels.cluster }}: {{ $labels.member }} has been out of service for a day"
           runbook: "Run mysql-ha member bring-back CLUSTER MEMBER."
           section: "docs/maintenance.md#take-a-member-out-of-service"
-      - alert: MemberBehind
-        expr: mysql_ha_member_lag_seconds > 300
-        for: 5m
+      - alert: FailoverWouldBeSlow
+        expr: mysql_ha_cluster_failover_lag_seconds > mysql_ha_cluster_max_failover_lag_seconds
+        for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: replication lag on {{ $labels.member }} exceeds five minutes"
-          runbook: "Check the replica for a lock, a long transaction or a full disk. A failover would wait for it."
+          summary: "{{ $labels.cluster }}: no candidate can apply its backlog within mysql_ha_max_failover_lag"
+          runbook: "Look for a long statement or a lock on the replicas, and pause batch jobs."
+          section: "docs/flow-control.md#when-the-limit-is-exceeded"
+      - alert: MemberBehind
+        expr: mysql_ha_member_lag_seconds > 30
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.cluster }}: replication lag on {{ $labels.member }} exceeds 30 seconds"
+          runbook: "Check the replica for a lock, a long transaction or a full disk. A failover may have to wait for it."
           section: "docs/runbook.md#alerts"
           section_innodb_cluster: "docs/runbook.md#an-innodb-cluster-member-is-missing-or-lags"
       - alert: MemberLacksTransactions

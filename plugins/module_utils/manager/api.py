@@ -29,11 +29,15 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
         failover     whether a failover would succeed if the primary failed now: {possible (None: not known yet),
                       obstacles [sentence], held_by [sentence] (why it would not be automatic),
                       risks [sentence] (problems that do not block it), next_step (for the obstacles, or ""),
-                      looked_at (time of the last full check, or None)}
+                      looked_at (time of the last full check, or None),
+                      expected_s (the write outage after a crash), backlog_s (the best candidate's part of that),
+                      max_lag_s (the limit for backlog_s; None if it is off), exceeded_since}
+        commit_delay_s           what the primary adds to each commit, normally for flow control
         heard_by     [names] semi-sync replicas that receive from a primary that the manager cannot reach, or None
         cooldown_until
         members      {name: {address, zone, city, role (primary|replica|none), answer (ok|refused|timed_out|...),
                       answered_at, writable, receiver (ON|CONNECTING|OFF|""), source, lag_s, message,
+                      backlog_s (what a semi-sync replica needs to apply its backlog),
                       acknowledges (registered and enabled as a semi-sync replica; None if primary or unreachable),
                       read_replica (configured as asynchronous), replication_delay_s (lag_s is the lag beyond it),
                       never_promote, errant (its errant transactions at the last full check, or ""),
@@ -85,6 +89,9 @@ class Api(Protocol):
 
     def status(self) -> Mapping[str, Any]: ...
 
+    def throttle(self, cluster: str) -> Mapping[str, Any]:
+        """Return whether a batch job may write, in freno's shape: {StatusCode, Message, Value, Threshold}."""
+
     def recoveries(self, cluster: str = "", limit: int = 100) -> Sequence[Mapping[str, Any]]: ...
 
     def pause(self, cluster: str, by: str, reason: str, until: Optional[float]) -> Mapping[str, Any]:
@@ -110,6 +117,6 @@ class Api(Protocol):
     def explain(self, cluster: str) -> Mapping[str, Any]:
         """Return what the manager would do if the primary failed now, and what would prevent it.
 
-        The shape: {cluster, verdict, reasons, would (sentence), plan [sentence], obstacles [{code, message,
+        The shape: {cluster, verdict, reasons, would (sentence), expected_s, plan [sentence], obstacles [{code, message,
         next_step}], durability [sentence]}.
         """

@@ -76,6 +76,9 @@ def replicas_to_repoint(term: TermRow, answers: Mapping[str, Answer]) -> tuple[s
     )
 
 
+REGISTER_RETRY_MAX = 10.0
+"""The longest pause between two attempts to register a member, without which a failover may be impossible."""
+
 REOPEN_RETRY_MAX = 5.0
 """Maximum seconds between two attempts to make a primary writable; writes are unavailable meanwhile."""
 

@@ -15,7 +15,8 @@ from typing import Any, Mapping, Optional
 
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
 from ..failover.effects import ReplicationLogin
-from ..failover.plan import NEVER, TO_REMAINING
+from ..failover.plan import NEVER, TO_REMAINING, Request
+from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import ACKNOWLEDGEMENTS, WITHDRAWN, Member
 from . import hook_template, verdict
@@ -62,6 +63,7 @@ class ClusterConfig:
     ``never``: members that are never promoted. ``preferred_zone``: the zone whose members are elected first.
     ``wake_after``: seconds of write outage before the status becomes CRITICAL. ``survey_every``: seconds between two
     full checks (``full_check.py``); 0 disables them. ``layout``: what only the layout planner reads.
+    ``throttle_lag``: the replication lag above which the throttle route tells batch jobs to wait.
     """
 
     name: str
@@ -86,6 +88,14 @@ class ClusterConfig:
     innodb_cluster: bool = False
     other_city: str = AUTOMATIC
     layout: Mapping[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    switchover_timeout: float = Request.switchover_timeout
+    max_failover_lag: float = DEFAULT_LIMIT
+    throttle_lag: float = 1.0
+
+    def electable(self, primary: str) -> set[str]:
+        """Return the members that an automatic failover from this one may promote."""
+        cities = {m.city for m in self.members if m.name == primary or self.other_city != APPROVE}
+        return {m.name for m in self.members if m.promotable and m.name not in self.never and m.city in cities}
 
     @property
     def candidates(self) -> tuple[Member, ...]:
@@ -154,6 +164,9 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "replication_cut": (dict, {}),
     "stall_timeout": (NUMBER, 10.0),
     "block_budget": (NUMBER, 2.0),
+    "switchover_timeout": (NUMBER, ClusterConfig.switchover_timeout),
+    "max_failover_lag": (NUMBER, ClusterConfig.max_failover_lag),
+    "throttle_lag": (NUMBER, ClusterConfig.throttle_lag),
     "effect_deadline": (NUMBER, 1.5),
     "wake_after": (NUMBER, WAKE_AFTER),
     "survey_every": (NUMBER, 300.0),
@@ -257,10 +270,10 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
     _one_of(document, place, values, "lower_k", (NEVER, TO_REMAINING))
     _one_of(document, place, values, "other_city", (AUTOMATIC, APPROVE))
     _one_of(document, place, values, "acknowledgement", ACKNOWLEDGEMENTS)
-    for key in ("cooldown", "stall_timeout", "block_budget", "effect_deadline"):
+    for key in ("cooldown", "stall_timeout", "block_budget", "switchover_timeout", "throttle_lag", "effect_deadline"):
         if values[key] < 0 or (key != "cooldown" and not values[key]):
             raise document.invalid((*place, key), f"{key} must be greater than 0")
-    for key in ("wake_after", "survey_every"):
+    for key in ("wake_after", "survey_every", "max_failover_lag"):
         if values[key] < 0:
             raise document.invalid((*place, key), f"{key} must not be less than 0")
     members, never = _members(document, place, values["members"])
@@ -300,6 +313,9 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
         stall_timeout=float(values["stall_timeout"]),
         block_budget=float(values["block_budget"]),
         effect_deadline=float(values["effect_deadline"]),
+        switchover_timeout=float(values["switchover_timeout"]),
+        max_failover_lag=float(values["max_failover_lag"]),
+        throttle_lag=float(values["throttle_lag"]),
         wake_after=float(values["wake_after"]),
         survey_every=float(values["survey_every"]),
         backups=_backups(document, (*place, "backups"), values["backups"]),

@@ -9,12 +9,14 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
+from ..flow_control.backlog import position
 from ..group import health, read, status
 from ..group.state import ONLINE, RECOVERING, UNREACHABLE, Snapshot
 from ..server.state import FAILED, NoAnswer
-from . import elections, readiness, verdict
+from . import elections, failover_time, readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig
+from .failover_time import Estimate
 from .history import KEEP, History
 from .recover import Cause, Recovery
 from .status import layout_options
@@ -27,7 +29,9 @@ Entry = Mapping[str, Any]
 SubmitHooks = Callable[[Recovery], None]
 
 
-def entry(config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float) -> dict[str, Any]:
+def entry(
+    config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float, estimate: Optional[Estimate] = None
+) -> dict[str, Any]:
     """Build a cluster's entry of ``api.status()``. Pure.
 
     :param before: the previous entry, which gives the start times of unchanged states.
@@ -58,7 +62,7 @@ def entry(config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float) 
         "action": "none",
         "primary": found.primary.name if found.primary else None,
         "writes": {"state": writes, "since": since, "wake_at": since + config.wake_after if impacted else None},
-        "failover": {"possible": found.tolerates > 0},
+        "failover": {"possible": found.tolerates > 0, **(estimate or Estimate()).as_status(config.max_failover_lag)},
         "members": {each.name: _member(each, snapshot) for each in found.rows},
         "group": {
             "status": found.state,
@@ -71,6 +75,17 @@ def entry(config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float) 
         "layout": layout_options(config),
         "updated_at": now,
     }
+
+
+def next_estimate(before: Estimate, snapshot: Snapshot, limit: float, now: float) -> Estimate:
+    """Update the expected failover time with a poll. Pure."""
+    found, replicas = status.judge(snapshot), {}
+    primary = found.primary.node.server if found.primary and found.primary.node else None
+    for row in found.rows:
+        if primary and row.node and row.state == ONLINE and row.name != primary.name:
+            at = position(primary.asked_at, primary.executed, primary.purged, row.node.server.executed)
+            replicas[row.name] = failover_time.Replica(at, row.lag, candidate=True)
+    return failover_time.update(before, replicas, failover_time.GROUP_SECONDS, limit, now)
 
 
 def _writes(found: status.Status, sequence: int, previous: Optional[int]) -> str:
@@ -107,8 +122,9 @@ def explained(name: str, known: Entry) -> dict[str, Any]:
         if elects
         else "the group would lose quorum and could not elect a new primary"
     )
-    nothing: dict[str, list[str]] = {"plan": [], "obstacles": [], "durability": []}
-    return {"cluster": name, "verdict": known["verdict"], "reasons": known["reasons"], "would": would, **nothing}
+    expected = known["failover"]["expected_s"] if elects else None
+    rest = {"expected_s": expected, "plan": [], "obstacles": [], "durability": []}
+    return {"cluster": name, "verdict": known["verdict"], "reasons": known["reasons"], "would": would, **rest}
 
 
 class _Monitor:
@@ -129,7 +145,7 @@ class _Monitor:
         threading.Thread(target=self._run, name=f"group-{config.name}", daemon=True).start()
 
     def _run(self) -> None:
-        config, last = self.config, ""
+        config, last, estimate = self.config, "", Estimate()
         backups = Backups(lambda name, why: self._log(f"{name}: backups: {why}"))
         pool = read.pool(config.members, config.login, connect_within=TIMEOUT)
         with contextlib.closing(backups), contextlib.closing(pool):
@@ -145,8 +161,9 @@ class _Monitor:
                 self._record_unproven_restarts(snapshot)
                 backups.tick(config)
                 known = backups.of(config.name)
+                estimate = next_estimate(estimate, snapshot, config.max_failover_lag, time.time())
                 self.entry = {
-                    **entry(config, snapshot, self.entry, time.time()),
+                    **entry(config, snapshot, self.entry, time.time(), estimate),
                     "last_recovery": self._history.last(config.name),
                     "backups": known.as_json() if known is not None else None,
                 }

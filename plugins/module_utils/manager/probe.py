@@ -73,6 +73,9 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
     ),
     ("keeper_ok", f"IS_USED_LOCK('{OK_LOCK}') IS NOT NULL"),
     ("executed", "IF(@@GLOBAL.read_only OR @@GLOBAL.offline_mode, NULL, @@GLOBAL.gtid_executed)"),
+    ("purged", "IF(@@GLOBAL.read_only, NULL, @@GLOBAL.gtid_purged)"),
+    ("applied", "IF(@@GLOBAL.read_only, @@GLOBAL.gtid_executed, NULL)"),
+    ("commit_delay", "@@GLOBAL.binlog_group_commit_sync_delay"),
 )
 WITNESS_STATEMENT = f"WITNESS {witness.STATUS}"
 NAMES = tuple(name for name, _expression in _COLUMNS)
@@ -184,6 +187,9 @@ class Reader:
             int(row[27] or 0),
             row[28] == b"1",
             _text(row[29]),
+            _text(row[30]),
+            _text(row[31]),
+            int(row[32] or 0) / 1e6,
         )
 
     def _of_witness(self, text: str, asked_at: float, answered_at: float) -> Sample:

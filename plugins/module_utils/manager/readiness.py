@@ -240,6 +240,15 @@ def delay_of(watched: ClusterState, name: str) -> int:
     return next((m.replication_delay for m in term.read_replicas if m.name == name), 0) if term else 0
 
 
+def lag_of(watched: ClusterState, primary: str, name: str) -> Optional[float]:
+    """Return the replication lag beyond the configured delay, from the heartbeat rows (both on the primary's clock)."""
+    source, sample = watched.marks.get(primary), watched.marks[name].sample
+    if name == primary or sample is None or source is None or source.sample is None or sample.beat_sequence < 0:
+        return None
+    behind = source.sample.beat_written_at - sample.beat_written_at
+    return round(max(behind - delay_of(watched, name), 0.0), 3)
+
+
 def _waits_for_its_delay(watched: ClusterState, name: str, primary: Sample) -> bool:
     delay, sample = delay_of(watched, name), watched.marks[name].sample
     if not delay or sample is None:

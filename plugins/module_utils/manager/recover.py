@@ -186,6 +186,7 @@ class Recovery:
             PLANNED,
             primary=to,
             lower_k=self._config.lower_k,
+            switchover_timeout=self._config.switchover_timeout,
             block_budget=self._config.block_budget,
             stall_timeout=self._config.stall_timeout,
             deadline=self._config.effect_deadline,
@@ -315,7 +316,9 @@ def _hook_failed(hook: Hook, message: str) -> HaError:
 
 
 def _success(report: Report, last_good: Optional[float]) -> dict[str, Any]:
-    began = last_good if last_good is not None else report.started_at
+    # Writes continue while a switchover prepares.
+    until_blocked = next((phase["start_ms"] / 1000 for phase in report.phases if phase["name"] == "block"), 0.0)
+    began = last_good if last_good is not None else report.started_at + until_blocked
     return {
         "outcome": SUPERSEDED if report.ended_elsewhere else PROMOTED,
         # The report of a failover that another run completed does not name the old primary.

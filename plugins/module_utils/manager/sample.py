@@ -29,7 +29,9 @@ class Sample:
     * ``filters``: the number of replication filter rules on this replica.
     * ``keeper_ok``: its keeper runs and reports no problem; only a hint that the report has changed. On a
       witness: it has forgotten nothing.
-    * ``executed``: ``gtid_executed`` as text; empty unless applications can write there.
+    * ``executed``: ``gtid_executed`` as text; empty unless applications can write there. ``applied``: the same on a
+      read-only server. ``purged``: ``gtid_purged`` of a writable one.
+    * ``commit_delay``: ``binlog_group_commit_sync_delay`` in seconds, which flow control raises.
     * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
     """
 
@@ -66,6 +68,9 @@ class Sample:
     filters: int = 0
     keeper_ok: bool = False
     executed: str = ""
+    purged: str = ""
+    applied: str = ""
+    commit_delay: float = 0.0
     witness: Optional[WitnessTail] = None
 
     @property

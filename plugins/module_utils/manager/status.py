@@ -56,6 +56,7 @@ def cluster_status(
         "n": term.n if term else None,
         "k": term.k if term else None,
         "semi_sync_clients": _clients(view),
+        "commit_delay_s": _commit_delay(view),
         "heartbeat_age_s": _heartbeat_age(view, monotonic),
         "paused": dataclasses.asdict(pause) if pause else None,
         "maintenance": _maintenance(view.config, now),
@@ -164,6 +165,7 @@ def _failover(view: View, after_death: Optional[Decision], survey: Optional[Full
         "risks": list(known.risks) if known is not None else [],
         "next_step": " ".join(dict.fromkeys(r.next_step for r in known.reasons)) if known is not None and found else "",
         "looked_at": survey.at if survey is not None else None,
+        **view.estimate.as_status(view.config.max_failover_lag),
     }
 
 
@@ -193,7 +195,8 @@ def _member(view: View, name: str, now: float, monotonic: float) -> dict[str, An
         "writable": sample.writable if sample and not unreachable else None,
         "receiver": sample.receiver if sample and not unreachable else "",
         "source": _source(view, sample) if sample and not unreachable else "",
-        "lag_s": _lag(view, name, sample) if not unreachable else None,
+        "lag_s": readiness.lag_of(view.watched, view.verdict.primary, name) if not unreachable else None,
+        "backlog_s": view.estimate.seconds.get(name),
         "read_replica": _is_read_replica(view, name),
         "replication_delay_s": readiness.delay_of(view.watched, name),
         "never_promote": member.never_promote or name in view.config.never,
@@ -235,17 +238,6 @@ def _source(view: View, sample: Sample) -> str:
     return sample.source_uuid
 
 
-def _lag(view: View, name: str, sample: Optional[Sample]) -> Optional[float]:
-    """Return the replication lag beyond the configured delay, from the heartbeat rows (both on the primary's clock)."""
-    primary = view.watched.marks.get(view.verdict.primary)
-    if sample is None or primary is None or primary.sample is None or sample.beat_sequence < 0:
-        return None
-    if name == view.verdict.primary:
-        return None
-    behind = primary.sample.beat_written_at - sample.beat_written_at
-    return round(max(behind - readiness.delay_of(view.watched, name), 0.0), 3)
-
-
 def _acknowledges(view: View, name: str, sample: Sample) -> Optional[bool]:
     """Return whether the server is a registered and enabled semi-sync replica. None for the primary."""
     if view.watched.term is None or name == view.verdict.primary:
@@ -258,6 +250,11 @@ def _clients(view: View) -> Optional[int]:
     """Return the number of connected semi-sync replicas from the primary's newest response."""
     mark = view.watched.marks.get(view.verdict.primary)
     return mark.answer.clients if mark and isinstance(mark.answer, Sample) else None
+
+
+def _commit_delay(view: View) -> Optional[float]:
+    mark = view.watched.marks.get(view.verdict.primary)
+    return mark.answer.commit_delay if mark and isinstance(mark.answer, Sample) else None
 
 
 def _heartbeat_age(view: View, monotonic: float) -> Optional[float]:
@@ -292,6 +289,7 @@ def explain(view: View, observation: Observation, held_by: Sequence[str]) -> dic
         "verdict": view.verdict.verdict,
         "reasons": [*view.verdict.reasons, *view.verdict.notes],
         "would": would,
+        "expected_s": view.estimate.expected if found.elected else None,
         "plan": list(found.plan),
         "obstacles": [{"code": r.code, "message": r.message, "next_step": r.next_step} for r in found.reasons],
         "durability": list(found.durability),

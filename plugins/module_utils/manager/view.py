@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 
 from .config import ClusterConfig
+from .failover_time import Estimate
 from .policy import Decision
 from .readiness import WriteState
 from .verdict import ClusterState, Verdict
@@ -25,3 +26,4 @@ class View:
     since: float
     updated_at: float
     outlook: WriteState = WriteState()
+    estimate: Estimate = dataclasses.field(default_factory=Estimate)

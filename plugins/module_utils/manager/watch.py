@@ -28,7 +28,7 @@ from ..replication.reopen import REOPEN
 from ..service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
-from . import auto_repair, policy, readiness, restarts, verdict
+from . import auto_repair, failover_time, policy, readiness, restarts, throttle, verdict
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
@@ -339,7 +339,9 @@ class Manager:
         changed = before.verdict.verdict != found.verdict
         since = now if changed else before.since
         seen = readiness.update_write_state(before.outlook, watched, found, cluster.config.timing, now)
-        cluster.view = View(cluster.config, watched, found, decision, since, now, seen)
+        candidates, limit = cluster.config.electable(found.primary), cluster.config.max_failover_lag
+        estimate = failover_time.of_semi_sync(before.estimate, watched, found.primary, candidates, limit, now)
+        cluster.view = View(cluster.config, watched, found, decision, since, now, seen, estimate)
         if changed:
             level = INFO if found.verdict == verdict.HEALTHY else WARNING
             because = f": {'; '.join(found.reasons)}" if found.reasons else ""
@@ -492,7 +494,10 @@ class Manager:
     def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
         why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.returns[asked.member] = (refused + 1, self._clock() + auto_repair.retry_delay(refused + 1))
+        delay = auto_repair.retry_delay(refused + 1)
+        if asked.operation == BRING_BACK:
+            delay = min(delay, auto_repair.REGISTER_RETRY_MAX)
+        cluster.returns[asked.member] = (refused + 1, self._clock() + delay)
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
@@ -709,6 +714,11 @@ class Manager:
             backups=known.as_json() if known is not None else None,
             withdrawals=self._history.open_withdrawals(name),
         )
+
+    def throttle(self, cluster: str) -> Mapping[str, Any]:
+        config, now = self._config.cluster(cluster) or self._cluster(cluster).config, self._wall()
+        entry = self._groups.status().get(cluster) or self._status_of(self._cluster(cluster), now, self._clock())
+        return throttle.check(entry, config.throttle_lag, now)
 
     def recoveries(self, cluster: str = "", limit: int = 100) -> Sequence[Mapping[str, Any]]:
         if cluster and cluster not in self._groups.status():

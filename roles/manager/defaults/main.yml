@@ -16,6 +16,10 @@ manager_clusters:
     block_budget: >-
       {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').block_budget
          | default(lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget')) }}
+    switchover_timeout: >-
+      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').switchover_timeout
+         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout')) }}
+    max_failover_lag: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_max_failover_lag') }}"
     innodb_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') }}"
     layout: "{{ lookup('lossless.mysql_ha.layout', for_manager=true) }}"
 manager_cluster_defaults: {}

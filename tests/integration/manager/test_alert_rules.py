@@ -21,7 +21,8 @@ CASES = {
     "RecoveryUnacknowledged": ("last_recovery_unacknowledged", "0+0", "1+0", 0),
     "ClusterPausedForLong": ("cluster_paused", "0+0", "1+0", 1440),
     "MemberOutForLong": ("member_out_of_service", "0+0", "1+0", 1440),
-    "MemberBehind": ("member_lag_seconds", "299+0", "301+0", 5),
+    "FailoverWouldBeSlow": ("cluster_failover_lag_seconds", "2+0", "3+0", 1),
+    "MemberBehind": ("member_lag_seconds", "29+0", "31+0", 2),
     "MemberLacksTransactions": ("member_unreplicated_transactions", "0+0", "1+0", 0),
     "WitnessNotAcknowledging": ("witness_acknowledging", "1+0", "0+0", 5),
     "WitnessFillingUp": ("witness_bytes", "70+0", "71+0", 0),
@@ -37,7 +38,11 @@ CASES = {
     "BackupNotOffsite": ("backup_offsite_whole_time_seconds", "0+0", f"-{DAY}+0", 1),
     "BackupHostSilent": ("backup_host_up", "1+0", "0+0", 10),
 }
-LIMITS = {"backup_offsite_rpo_limit_seconds": "120+0", "witness_limit_bytes": "100+0"}
+LIMITS = {
+    "backup_offsite_rpo_limit_seconds": "120+0",
+    "witness_limit_bytes": "100+0",
+    "cluster_max_failover_lag_seconds": "2+0",
+}
 
 
 def case(name, metric, healthy, bad, minutes):

@@ -78,6 +78,9 @@ def columns(number: int, *, primary: int = 1, size: int = 3, k: int = 1, **chang
         "filters": "0",
         "keeper_ok": "1",
         "executed": None,
+        "purged": None,
+        "applied": None,
+        "commit_delay": "0",
     }
     unknown = set(changes) - set(values)
     assert not unknown, unknown

@@ -4,21 +4,24 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import getpass
 import json
 import os
 import re
 import sys
+import threading
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence, TextIO
 
 from ...coerce import mapping, real, sequence, utc
 from ...errors import HaError
 from ..layout import plan_cluster
-from . import backup_status, client, formatting, severity, terminal
+from . import backup_status, client, formatting, lag_status, severity, terminal
 
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
 SWITCHOVER_TIMEOUT_S = 300.0
+PROGRESS_EVERY_S = 2.0
 _SLOW_COMMANDS = ("switchover", "member")
 _USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "request_invalid")
 
@@ -238,9 +241,22 @@ class Commands:
         return response, f"{terminal.clean(identity)}: acknowledged by {terminal.clean(self._by())}.\n", DONE
 
     def switchover(self) -> Answer:
-        response = self._change("switchover", {"to": self._options.to})
+        ended = threading.Event()
+        if not getattr(self._options, "json", False):
+            threading.Thread(target=self._print_progress, args=(ended,), daemon=True).start()
+        try:
+            response = self._change("switchover", {"to": self._options.to})
+        finally:
+            ended.set()
         done = response.get("outcome") == "promoted"
         return response, terminal.recovery(response, self._pen), DONE if done else ATTENTION
+
+    def _print_progress(self, ended: threading.Event) -> None:
+        while not ended.wait(PROGRESS_EVERY_S):
+            with contextlib.suppress(HaError):
+                line = lag_status.catch_up_progress(self._manager.get("api", "clusters", self._options.cluster))
+                if line and not ended.is_set():
+                    self._world.err.write(f"{terminal.clean(line)}\n")
 
     def member(self) -> Answer:
         chosen = self._options

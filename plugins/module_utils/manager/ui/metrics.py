@@ -107,6 +107,14 @@ def _clusters(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
         [(_cluster_labels(row), _number(mapping(row.cluster.get("failover")).get("possible"))) for row in rows],
     )
     for name, about, key in (
+        ("mysql_ha_cluster_expected_failover_seconds", "Write outage if the primary crashed now.", "expected_s"),
+        ("mysql_ha_cluster_failover_lag_seconds", "Time for the best candidate to apply its backlog.", "backlog_s"),
+        ("mysql_ha_cluster_max_failover_lag_seconds", "The limit of flow control; absent if it is off.", "max_lag_s"),
+    ):
+        values = [(_cluster_labels(row), _number(mapping(row.cluster.get("failover")).get(key))) for row in rows]
+        yield name, "gauge", about, values
+    for name, about, key in (
+        ("mysql_ha_cluster_commit_delay_seconds", "What the primary adds to each commit.", "commit_delay_s"),
         ("mysql_ha_cluster_verdict_start_time_seconds", "When this verdict began, since the epoch.", "since"),
         (
             "mysql_ha_cluster_updated_time_seconds",

@@ -15,7 +15,7 @@ from typing import Iterable, Mapping, Sequence
 from ...coerce import mapping, real, sequence, utc
 from ...html_frame import escape, icon
 from ...units import format_duration, format_milliseconds
-from . import formatting, member_status, severity, timeline
+from . import formatting, lag_status, member_status, severity, timeline
 from .style import FRAME
 
 HISTORY = 25
@@ -301,7 +301,7 @@ def _explained(explained: member_status.Fields) -> str:
     """Render what the manager would do if the primary failed now."""
     plan, durability = formatting.sentences(explained.get("plan")), formatting.sentences(explained.get("durability"))
     obstacles = [mapping(entry) for entry in sequence(explained.get("obstacles"))]
-    parts = [f"<h2>If the primary failed now</h2><p>{escape(explained.get('would'))}</p>"]
+    parts = [f"<h2>If the primary failed now</h2><p>{escape(lag_status.outcome(explained))}</p>"]
     if obstacles:
         rows = "".join(
             f"<tr><td>{escape(entry.get('message') or entry.get('msg'))} <code>{escape(entry.get('code'))}</code></td>"

@@ -272,6 +272,12 @@ def _explain(front: Context, names: Sequence[str], _query: Query, now: float) ->
     return as_json(front.explainer.explain(names[0], now))
 
 
+def _check(front: Context, names: Sequence[str], _query: Query, _now: float) -> Reply:
+    """Answer freno's ``/check/APP/mysql/CLUSTER``. All applications get the same answer."""
+    found = front.api.throttle(names[1])
+    return as_json(found, found["StatusCode"])
+
+
 def _metrics(front: Context, _names: Sequence[str], _query: Query, now: float) -> Reply:
     with front.turn:
         text = metrics.render(front.api.status(), front.api.recoveries("", HISTORY_LIMIT), now)
@@ -415,6 +421,7 @@ _ROUTES: Sequence[tuple[tuple[str, ...], Optional[Read], str]] = (
     (("",), _page, ""),
     (("health",), _health, ""),
     (("metrics",), _metrics, ""),
+    (("check", "*", "mysql", "*"), _check, ""),
     (("api", "status"), _status, ""),
     (("api", "clusters"), _clusters, ""),
     (("api", "clusters", "*"), _cluster, ""),

@@ -15,7 +15,7 @@ from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
 from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED
-from . import backup_status
+from . import backup_status, lag_status
 from .formatting import age, natural, sentences
 from .member_status import (
     Fields,
@@ -166,7 +166,7 @@ def assess(name: str, cluster: Fields, now: float) -> Assessment:
     found = Assessment(
         level,
         _state(cluster),
-        _action_text(cluster, level, backup_problem),
+        _action_text(cluster, level, backup_problem) or lag_status.headline(cluster, now),
         tuple(_why(cluster, open_recovery, level, backup_problem, now)),
         _advice(cluster, open_recovery, backup_problem),
         _commands(name, cluster, open_recovery),
@@ -200,10 +200,12 @@ def _assess_group(name: str, cluster: Fields, now: float) -> Assessment:
     backups = _backup_problem(cluster, now) if well else None
     why = [recovery_line(election)] if election else []
     why += [f"Backups: {backups.headline}.", *backups.why] if backups else []
+    why += lag_status.reasons(cluster, now)
+    doing = "backups need attention" if backups else "election not acknowledged" if well and election else ""
     return Assessment(
         NOTICE if well and why else level,
         state,
-        "backups need attention" if backups else "election not acknowledged" if well and election else "",
+        doing or lag_status.headline(cluster, now),
         tuple(why),
         backups.next_step if backups else str(mapping(cluster["group"]).get("next_step") or ""),
         _commands(name, {}, election),
@@ -214,8 +216,8 @@ def _assess_group(name: str, cluster: Fields, now: float) -> Assessment:
 def figures(cluster: Fields) -> tuple[tuple[str, Any], ...]:
     """Return the key figures shown next to the cluster's name."""
     if "group" in cluster:
-        return (("failures tolerated", mapping(cluster["group"]).get("tolerates")),)
-    return tuple((key, cluster.get(key)) for key in ("term", "n", "k"))
+        return (("failures tolerated", mapping(cluster["group"]).get("tolerates")), *lag_status.figures(cluster))
+    return (*((key, cluster.get(key)) for key in ("term", "n", "k")), *lag_status.figures(cluster))
 
 
 def writes(cluster: Fields) -> str:
@@ -263,6 +265,7 @@ def _level(
         unreachable_members(cluster)
         or disconnected_members(cluster)
         or stalled_appliers(cluster)
+        or lag_status.headline(cluster, now)
         or failover.get("risks")
     ):
         return NOTICE
@@ -322,6 +325,7 @@ def _why(
         silent = unreachable_members(cluster)
         yield from [f"Unreachable: {', '.join(silent)}."] if silent else []
         yield from describe_replication_problems(cluster, now)
+        yield from lag_status.reasons(cluster, now)
     out = out_of_service(cluster)
     yield from (f"{member} is out of service: {reason}." for member, reason in out.items())
     yield from _failover_reasons(cluster, bool(out))

@@ -11,7 +11,7 @@ from typing import Any, Iterable, Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
 from ...units import format_duration, format_milliseconds
-from . import backup_status, backup_timelines, formatting, member_status, severity
+from . import backup_status, backup_timelines, formatting, lag_status, member_status, severity
 
 _SIGNS = {severity.PERSON: "x", severity.ACTING: ">", severity.NOTICE: "!", severity.QUIET: "=", severity.WELL: "."}
 _COLOURS = {
@@ -258,7 +258,7 @@ def explained(data: member_status.Fields, pen: Styler) -> str:
         *_labelled("why", formatting.sentences(data.get("reasons")), pen),
         "",
         pen.bold("If the primary failed now"),
-        f"    {clean(data.get('would'))}",
+        f"    {clean(lag_status.outcome(data))}",
     ]
     for number, step in enumerate(formatting.sentences(data.get("plan")), 1):
         lines.append(f"    {number}. {clean(step)}")

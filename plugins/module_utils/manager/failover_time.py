@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The expected write outage if the primary crashed now, from the backlogs that the manager observes. Pure."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any, Collection, Mapping, NamedTuple, Optional
+
+from ..flow_control.backlog import Backlog, Position, position
+from ..gtid import GtidSet
+from .readiness import lag_of
+from .sample import Sample
+from .verdict import ClusterState, slowest_answer
+
+SEMI_SYNC_SECONDS, ROUND_TRIPS, GROUP_SECONDS = 0.4, 25, 7.0
+"""What a failover takes without a backlog (benchmarks/README.md)."""
+_SMOOTHING = 0.2
+
+
+class Replica(NamedTuple):
+    """``position``: None if it has applied the newest heartbeat. ``candidate``: a failover could elect it."""
+
+    position: Optional[Position]
+    lag: float
+    candidate: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class Estimate:
+    """``seconds``: what each replica needs to apply its backlog; its lag while it commits nothing.
+
+    ``best``: the same for the best candidate, if one answered. ``base``: the rest of a failover. ``exceeded_since``:
+    since when ``best`` is above the limit, in epoch seconds.
+    """
+
+    backlogs: Mapping[str, Backlog] = dataclasses.field(default_factory=dict)
+    seconds: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    best: Optional[float] = None
+    base: float = SEMI_SYNC_SECONDS
+    exceeded_since: Optional[float] = None
+
+    @property
+    def expected(self) -> Optional[float]:
+        return None if self.best is None else round(self.base + self.best, 1)
+
+    def as_status(self, limit: float) -> dict[str, Any]:
+        """Return its keys of ``failover`` in ``api.status()``."""
+        return {
+            "expected_s": self.expected,
+            "backlog_s": self.best,
+            "max_lag_s": limit or None,
+            "exceeded_since": self.exceeded_since,
+        }
+
+
+def update(before: Estimate, replicas: Mapping[str, Replica], base: float, limit: float, now: float) -> Estimate:
+    backlogs = {
+        name: before.backlogs.get(name, Backlog()).at(each.position) for name, each in replicas.items() if each.position
+    }
+    measured = {name: each.seconds for name, each in backlogs.items() if each.busy}
+    seconds = {name: round(measured.get(name) or each.lag, 3) for name, each in replicas.items()}
+    best = min((seconds[name] for name, each in replicas.items() if each.candidate), default=None)
+    since = before.exceeded_since
+    if best is not None:
+        since = (since or now) if 0 < limit < best else None
+    return Estimate(backlogs, seconds, best, base, since)
+
+
+def of_semi_sync(
+    before: Estimate, watched: ClusterState, primary: str, candidates: Collection[str], limit: float, now: float
+) -> Estimate:
+    """Update the estimate with a tick. ``candidates``: the members that the configuration allows to be elected."""
+    samples = {name: mark.answer for name, mark in watched.marks.items() if isinstance(mark.answer, Sample)}
+    own, replicas = samples.get(primary), {}
+    registered = {m.server_uuid: m for m in watched.term.acknowledgers} if watched.term else {}
+    for name, sample in samples.items():
+        lag, entry = lag_of(watched, primary, name), registered.get(sample.server_uuid)
+        if own and own.executed and entry and lag is not None:
+            gtids = map(GtidSet.parse, (own.executed, own.purged, sample.applied))
+            at = position(own.asked_at, *gtids) if lag else None
+            replicas[name] = Replica(at, lag, entry.promotable and name in candidates)
+    base = SEMI_SYNC_SECONDS + ROUND_TRIPS * slowest_answer(watched)
+    return update(before, replicas, before.base + _SMOOTHING * (base - before.base), limit, now)
