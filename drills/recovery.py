@@ -78,9 +78,12 @@ def bring_back(cluster: Cluster, since: float) -> Returned:
                 and diagnosis.primary
                 and cluster.reached(diagnosis.primary)
             ):
-                rewound = _rewound(cluster, diagnosis.primary, since)
-                errant.update({server: gtids for server, (gtids, _path) in rewound.items()})
-                paths.update({server: path for server, (_gtids, path) in rewound.items()})
+                rewound = _rejoined(cluster, diagnosis.primary, since, cloned=False)
+                for server, (gtids, path) in (
+                    _rejoined(cluster, diagnosis.primary, since, cloned=True) | rewound
+                ).items():
+                    if server in rewound or server not in paths:
+                        errant[server], paths[server] = gtids, path.partition(", ")[0]
                 manifests = {server: _manifest(cluster, server, path) for server, path in paths.items()}
                 return Returned(diagnosis.primary, diagnosis.primary_uuid, errant, manifests, frozenset(rewound))
             else:
@@ -114,11 +117,11 @@ def clone(cluster: Cluster, servers: Iterable[str], since: float, returned: Retu
     return returned
 
 
-def _rewound(cluster: Cluster, primary: str, since: float) -> dict[str, tuple[str, str]]:
-    """Return the rewound GTIDs and the archive path of each server, from the primary's rejoin table."""
+def _rejoined(cluster: Cluster, primary: str, since: float, *, cloned: bool) -> dict[str, tuple[str, str]]:
+    """Return the removed GTIDs and the archive path of each server, from the primary's rejoin table."""
     ask = (
         "SELECT server_uuid, gtids, archive FROM lossless_ha.rejoin WHERE state = 'verified'"
-        f" AND detail NOT LIKE 'cloned%' AND written_at >= FROM_UNIXTIME({since:f})"
+        f" AND archive <> '' AND (detail LIKE 'cloned%') = {cloned} AND written_at >= FROM_UNIXTIME({since:f})"
     )
     rows = cluster.hosts.run(primary, "mysql", "-N", "-B", "-e", ask).splitlines()
     observation, _diagnosis = cluster.observe()

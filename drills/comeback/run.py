@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from drills.comeback import clone, judge, refused, report, rewind
-from drills.comeback.stage import RUN_ERRORS, log_round
+from drills.comeback.stage import CONFIG, RUN_ERRORS, log_round
 from drills.two_phase.run import RESULTS
-from harness import manager
+from harness import configuration, manager
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.progress import log_progress
@@ -50,7 +50,10 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
     began_at = time.time()
     version = cluster.primary().version
     log_progress(f"{scenario}: {len(asked)} rounds" + (f", with the mutant {mutant}" if mutant else ""))
-    with manager.manager_paused(cluster):
+    # These drills test the operator's way. ``overload_crash`` tests the automatic clone.
+    servers = [member.name for member in cluster.access.members]
+    no_clone = configuration.changed(cluster.hosts, servers, CONFIG, {"clone_user": ""})
+    with manager.manager_paused(cluster), no_clone:
         for name in asked:
             rounds.append(_one(drill, cluster, name, commits, mutant))
             log_round(rounds[-1])

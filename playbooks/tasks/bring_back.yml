@@ -4,6 +4,28 @@
 # Variable: bring_back_since, in seconds since the epoch. A rewind after that time belongs to this run.
 # Sets bring_back_result, {server: {how, errant, archive: {path, manifest}}}, and bring_back_topology. The manifest is
 # read from its file after the rejoin (without the list of transactions), not taken from the module's result.
+- name: Wait until every member has started
+  lossless.mysql_ha.mysql_topology_info:
+  register: bring_back_before
+  until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0
+  retries: 60
+  delay: 1
+
+- name: Wait for the automatic rejoin, which may be a clone
+  delegate_to: "{{ bring_back_member.name }}"
+  become: true
+  # A unit has a job until it has started. The file exists during a clone.
+  ansible.builtin.shell: |
+    waited=0
+    while [ $waited -lt 30 ] && [ -n "$(systemctl list-jobs --no-legend 'mysql*' lossless-mysql-ha-rejoin.service)" ] ||
+      { [ $waited -lt 3600 ] && [ -e /var/lib/lossless-mysql-ha/rejoin/clone.json ]; }
+    do sleep 1; waited=$((waited + 1)); done
+  changed_when: false
+  loop: "{{ query('lossless.mysql_ha.members') }}"
+  loop_control:
+    loop_var: bring_back_member
+    label: "{{ bring_back_member.name }}"
+
 - name: Wait until every member is reachable
   lossless.mysql_ha.mysql_topology_info:
   register: bring_back_before
@@ -40,23 +62,23 @@
   retries: 30
   delay: 1
 
-- name: Find the records of the pre-start checks
+- name: Find the records of rewinds and automatic clones
   delegate_to: "{{ bring_back_member.name }}"
   become: true
   ansible.builtin.find:
     paths: /var/lib/lossless-mysql-ha/rejoin
-    patterns: rejoin.json
+    patterns: [rejoin.json, cloned.json]
   loop: "{{ query('lossless.mysql_ha.members') }}"
   loop_control:
     loop_var: bring_back_member
     label: "{{ bring_back_member.name }}"
   register: bring_back_written
 
-- name: Read the records of rewound transactions
+- name: Read the newest record of each server
   delegate_to: "{{ bring_back_found.bring_back_member.name }}"
   become: true
   ansible.builtin.slurp:
-    src: "{{ bring_back_found.files.0.path }}"
+    src: "{{ (bring_back_found.files | max(attribute='mtime')).path }}"
   loop: "{{ bring_back_written.results | selectattr('matched') }}"
   loop_control:
     loop_var: bring_back_found
@@ -73,9 +95,11 @@
       {%- endfor -%}
       {%- for read in bring_back_records.results -%}
       {%- set record = read.content | b64decode | from_json -%}
-      {%- if record.state == 'verified' and record.at >= bring_back_since | float -%}
-      {%- set _ = found.append({'server': read.bring_back_found.bring_back_member.name, 'how': 'archived and rewound',
-        'path': record.archive, 'errant': record.gtids}) -%}
+      {%- set cloned = 'state' not in record -%}
+      {%- set at = read.bring_back_found.files | map(attribute='mtime') | max if cloned else record.at -%}
+      {%- if (cloned or record.state == 'verified') and at >= bring_back_since | float -%}
+      {%- set _ = found.append({'server': read.bring_back_found.bring_back_member.name,
+        'how': 'archived and ' ~ ('cloned' if cloned else 'rewound'), 'path': record.archive.split(', ') | first, 'errant': record.gtids}) -%}
       {%- endif -%}
       {%- endfor -%}
       {{ found }}

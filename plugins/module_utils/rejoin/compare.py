@@ -8,7 +8,8 @@ the verdict ``unknown``, never ``equal``.
 
 Each round reads the rows on the primary, waits until the rejoining server has applied everything that the primary had
 executed, and only then reads the rows there. ``consistency/recheck.py`` uses the same rounds and explains when a row
-counts as equal or different. A row that changes continuously is ``unknown``: the comparison takes no locks.
+counts as equal or different. A row that changes continuously is ``unknown``: the comparison takes no locks. After a
+rewind, such a row is accepted if each of its columns has matched or was overwritten by the applier.
 
 The servers return digests (``compare_plan``). Values are read only for rows that differ, and only on request.
 """
@@ -140,6 +141,7 @@ def compare(
     *,
     limits: Limits = Limits(),
     reveal: bool = False,
+    accept_overwritten: bool = False,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> Comparison:
@@ -148,6 +150,7 @@ def compare(
     The rejoining server must replicate from the primary. The account needs SELECT on the tables (duty ``reconcile``).
 
     :param reveal: also read the values of rows that differ.
+    :param accept_overwritten: accept a changing value that the applier is seen to replace. No rewind affects that.
     :raises HaError: ``archive_damaged``, ``rows_unreadable``. A failed query does not raise; the verdict is
         ``unknown``.
     """
@@ -156,6 +159,7 @@ def compare(
     undecoded = len((manifest.get("rows") or {}).get("undecoded", ()))
     comparer = _Comparer(returning, primary, limits, reveal, clock, sleep)
     comparer.cascading_tables = tables_with_unlogged_cascades(os.path.join(directory, archive.LOG_NAME))
+    comparer.accept_overwritten = accept_overwritten
     comparer.since = min((float(each.get("timestamp") or 0) for each in manifest["transactions"]), default=0.0)
     return comparer.run(entries, undecoded)
 
@@ -212,6 +216,7 @@ class _Comparer:
         self._children: Optional[CascadeWalker] = None
         self.cascading_tables: Optional[frozenset[TableName]] = frozenset()
         """Tables whose foreign key cascades may have changed rows that are not in the archive; None: any table."""
+        self.accept_overwritten = False
         self.since = 0.0
         """Timestamp of the first archived transaction."""
 
@@ -403,6 +408,28 @@ class _Comparer:
         for start in range(0, len(lookups), table.batch):
             self._batch(table, lookups[start : start + table.batch])
 
+    def _not_overwritten(self, table: _Table, lookups: Sequence[Lookup], identities: set[str]) -> set[str]:
+        """Return the rows with a column that neither matches in some round nor changes on the rejoining server."""
+        if self._query(self._primary, "SELECT @@GLOBAL.binlog_row_value_options AS partial")[0]["partial"]:
+            self._skip_permanently("rows that kept changing, possibly by partial updates")
+            return set()
+        sql, values = plan.details_query(*table.named, table.layout, lookups, reveal=False)
+
+        def read(session: Session) -> dict[tuple[str, str], Any]:
+            return {(str(row["identity"]), key): row[key] for row in self._query(session, sql, values) for key in row}
+
+        cells = {(identity, f"d{index}") for identity in identities for index in range(len(table.layout.columns))}
+        first = read(self._returning)
+        for pause in ROW_PAUSES:
+            self._pause(pause)
+            on_primary = read(self._primary)
+            self._catch_up()
+            here = read(self._returning)
+            cells = {cell for cell in cells if on_primary.get(cell) != here.get(cell) == first.get(cell)}
+            if not cells:
+                break
+        return {identity for identity, _column in cells}
+
     def _batch(self, table: _Table, lookups: Sequence[Lookup]) -> None:
         named = table.named
         settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
@@ -435,8 +462,11 @@ class _Comparer:
             why = "the read timed out" if error.errno == _INTERRUPTED else f"the read failed with error {error.errno}"
             self._skip(f"{named.schema}.{named.table}: {why}")
             return
-        if settling.unstable:
-            self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(settling.unstable))
+        unstable = set(settling.unstable)
+        if unstable and self.accept_overwritten and table.layout.key:
+            unstable = self._not_overwritten(table, lookups, unstable)
+        if unstable:
+            self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(unstable))
         if settling.different:
             self._report_rows(table, lookups, settling.different)
 

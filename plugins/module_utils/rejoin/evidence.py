@@ -83,6 +83,11 @@ def find_evidence(
     )
 
 
+def dropped_commits(server_uuid: str, tails: Sequence[Tail], kept: GtidSet) -> GtidSet:
+    """Return what the server wrote as primary and the new primary lacks. A failover's proof covers nothing else."""
+    return _gtids(each for file in _written_as_primary(server_uuid, tails, kept) for each in file.transactions)
+
+
 def _written_as_primary(server_uuid: str, tails: Sequence[Tail], kept: GtidSet) -> list[Tail]:
     """Return the files that the server wrote as primary, each with only its own transactions that were dropped.
 

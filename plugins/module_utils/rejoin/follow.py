@@ -6,8 +6,8 @@ peers are unreachable. The keeper starts it on a replica that has missed a failo
 
 * The server is writable: nothing to do.
 * It is the primary of the newest term: it resumes writes as soon as that is safe (``reopen.py``).
-* It has transactions that the primary lacks: they are archived, and it does not replicate until it is cloned. A
-  semi-sync replica is cloned automatically if none was acknowledged to a client (``self_clone.py``).
+* It has transactions that the primary lacks: they are archived, and it does not replicate until it is cloned. That
+  happens automatically if none was acknowledged to a client (``self_clone.py``).
 * It was the primary, and a proven failover dropped a commit that it had completed: the proof is withdrawn
   (``withdraw.py``), and it waits for an operator.
 * It has such transactions only in its relay logs, and none was acknowledged to a client: they are archived, the relay
@@ -31,7 +31,7 @@ from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
 from ..fault_points import reach
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..replication import receivers, repoint
 from ..server.accounts import replication_user
 from ..server.locks import Locks
@@ -49,7 +49,7 @@ from .compare import EQUAL, UNKNOWN, compare
 from .config import Config
 from .plan import NewPrimary, surplus
 from .verdict import PeerTimeouts, Replica, Unknown, Verdict
-from .withdraw import ProofCheck
+from .withdraw import Finding, ProofCheck
 
 STATEMENT_WITHIN = 10.0
 CONNECTED_WITHIN = 30.0
@@ -129,7 +129,7 @@ class RejoinService:
         pending = self._pending(state)
         if pending is not None and _already_replicating(state, found.primary.server_uuid, False):
             # A convergence run has started replication on it, and holds the lock until it is verified.
-            return 0 if self._verify(pending, found) else EXIT_AGAIN
+            return self._clone_if_due(found) if self._verify(pending, found) else EXIT_AGAIN
         self._prepare_discard(state, found)
         # A failover may be about to stop its receiver, or a convergence run to clone it, so the state read before
         # taking the lock may be stale.
@@ -145,15 +145,29 @@ class RejoinService:
         finally:
             locks.release()
         self_clone.forget(self._settings.records)
-        if self._clone is not None:
-            return EXIT_AGAIN if self._cloner(again).start(self._clone) == self_clone.UNDER_WAY else 0
         if not follows:
-            return 0
+            return self._clone_if_due(again)
         # Wait without the lock: if the primary has just died, this wait is futile and the failover needs the lock.
         repoint.wait_connected(self._session, again.primary.server_uuid, within=CONNECTED_WITHIN)
         self._log(follows)
         pending = self._pending(state)
-        return 0 if pending is None or self._verify(pending, again) else EXIT_AGAIN
+        return self._clone_if_due(again) if pending is None or self._verify(pending, again) else EXIT_AGAIN
+
+    def _clone_if_due(self, found: Replica) -> int:
+        return EXIT_AGAIN if self._clone and self._cloner(found).start(self._clone) == self_clone.UNDER_WAY else 0
+
+    def _clone_rewound(self, pending: record.Record, found: Replica) -> str:
+        """Schedule the clone of a rewound server that cannot be verified. Return what happens next, for the log."""
+        state = read_state(self._session, within=STATEMENT_WITHIN)
+        if self._settings.clone is None or not self_clone.is_allowed(state, EMPTY, found):
+            return self._clone_hint
+        self._stop_replication()
+        self._clone = self_clone.Attempt(state.server_uuid, pending.gtids, pending.archive)
+        return "It is cloned automatically"
+
+    def _stop_replication(self) -> None:
+        repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
+        repoint.stop_applier(self._session, within=STALLED_AFTER)
 
     def _prepare_discard(self, state: ServerState, found: Replica) -> None:
         if relay_discard.is_needed(state):
@@ -182,14 +196,15 @@ class RejoinService:
         extra = errant.find(state, new_primary)
         if extra.gtids and self_clone.is_replicating(state) and not errant.is_registered(state, found):
             # No transaction may arrive, or move between the logs, while they are archived.
-            repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
-            repoint.stop_applier(self._session, within=STALLED_AFTER)
+            self._stop_replication()
             state = read_state(self._session, within=STATEMENT_WITHIN)
             extra = errant.find(state, new_primary)
-        if extra.applied and self._is_proof_withdrawn(state, new_primary, primary):
+        finding = self._check_proof(state, new_primary, primary) if extra.applied else Finding()
+        if finding.withdrawal is not None and not finding.withdrawal.given_up:
+            self._log(f"DATA LOSS: {finding.withdrawal.message}. {finding.withdrawal.next_step}")
             return ""
         gap = primary.purged - state.stored
-        if extra.gtids and not self._handle_errant(state, found, extra):
+        if extra.gtids and not self._handle_errant(state, found, extra, finding):
             return ""
         if not gap:
             return self._start_replication(state, found)
@@ -198,7 +213,7 @@ class RejoinService:
         if pending is not None:
             # The comparison after its rewind can never run.
             self._announce(build_row(pending, TO_BE_CLONED, why), primary)
-        self._log(f"cannot replicate: {why}. {self._clone_hint}")
+        self._log(f"cannot replicate: {why}. {self._clone_rewound(pending, found) if pending else self._clone_hint}")
         return ""
 
     def _return_to_successor(self, state: ServerState, found: Replica) -> bool:
@@ -217,25 +232,20 @@ class RejoinService:
         )
 
     # --- with errant transactions ------------------------------------------------------------------------------------
-    def _is_proof_withdrawn(self, state: ServerState, new_primary: NewPrimary, primary: ServerState) -> bool:
-        """Check the failover's proof against this server. Return whether it must wait for an operator."""
+    def _check_proof(self, state: ServerState, new_primary: NewPrimary, primary: ServerState) -> Finding:
         places = (self._settings.paths, self._settings.archive_settings(self._host))
         write = functools.partial(self._announce, primary=primary)
         check = ProofCheck(self._settings.name, state.server_uuid, new_primary, *places, self._now(), write)
-        withdrawal = check.run(executed=state.executed).withdrawal
-        if withdrawal is None or withdrawal.given_up:
-            return False
-        self._log(f"DATA LOSS: {withdrawal.message}. {withdrawal.next_step}")
-        return True
+        return check.run(executed=state.executed)
 
-    def _handle_errant(self, state: ServerState, found: Replica, extra: errant.Errant) -> bool:
+    def _handle_errant(self, state: ServerState, found: Replica, extra: errant.Errant, finding: Finding) -> bool:
         """Archive the errant transactions. Return whether they were also discarded, so replication can start."""
         settings, gtids = self._settings, extra.gtids
         archived = errant.archive(
             extra, self._session, settings.paths, settings.archive_settings(self._host), now=self._now(), apply=True
         )
         discards = errant.can_discard(extra, state, found)
-        clones = settings.clone is not None and self_clone.is_allowed(state, gtids, found)
+        clones = settings.clone is not None and self_clone.is_allowed(state, gtids, found, finding.unacknowledged)
         unacknowledged = (discards or clones) and not errant.find_acknowledgement_risks(
             extra, state, self._peers, found
         )
@@ -292,7 +302,7 @@ class RejoinService:
         if extra:
             verdict, why = DIFFERENT, f"it has {extra}, which {primary.name} lacks"
         else:
-            compared = compare(pending.archive, self._session, primary_session)
+            compared = compare(pending.archive, self._session, primary_session, accept_overwritten=True)
             verdict, why = _VERDICTS[compared.verdict], compared.why
             if verdict == PENDING and compared.for_good:
                 verdict = TO_BE_CLONED
@@ -304,7 +314,7 @@ class RejoinService:
             repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
             self._log(f"this server DIFFERS from {primary.name}: {why}. Receiver stopped. {self._clone_hint}")
         if verdict == TO_BE_CLONED:
-            self._log(f"cannot compare with {primary.name}, so it stays unregistered: {why}. {self._clone_hint}")
+            self._log(f"cannot compare with {primary.name}: {why}. {self._clone_rewound(pending, found)}")
         self._announce(build_row(pending, verdict, why), primary)
         record.write(dataclasses.replace(pending, state=verdict, why=why), self._settings.records)
         if verdict == VERIFIED:

@@ -34,7 +34,7 @@ from ..server.session import ConnectFailed, Login
 from ..server.state import DIFFERENT, ON, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
 from ..topology.observe import Members
 from ..topology.withdrawal import Withdrawal
-from . import errant, peers, record, rewind, stopped_server
+from . import errant, peers, record, rewind, self_clone, stopped_server
 from .announce import announce, build_row
 from .plan import NewPrimary, NothingToRewind, Rewind
 from .rewind import ArchiveSettings
@@ -138,9 +138,22 @@ class Rejoin:
         :raises HaError: a refusal with its reasons, or a failure. It is safe to run again.
         """
         self._pool.member(self._request.name)
+        own = self._own_uuid()
+        if self._check_only:
+            return self._run(own)
+        with self_clone.excluded(self._request.archive_settings.records, own) as cloned:
+            result = self._run(own)
+        if cloned is None:
+            return result
+        steps, surplus = ("wait for the automatic clone", *result.steps), GtidSet.parse(cloned.gtids)
+        return dataclasses.replace(
+            result, changed=True, way=CLONE, surplus=surplus, archive=cloned.archive, steps=steps
+        )
+
+    def _run(self, own: str) -> Result:
         try:
-            own = self._own_uuid()
-            found = peers.ask(self._peers, own, self._request.timeouts, self._log)
+            cluster = self._request.archive_settings.cluster
+            found = peers.ask(self._peers, own, self._request.timeouts, self._log, cluster=cluster)
             if isinstance(found, Unknown):
                 raise Refusal((found.reason,)).as_error()
             if not isinstance(found, Replica):

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Clone a replica automatically that has applied unacknowledged transactions of an old primary.
+"""Clone a server automatically that has committed unacknowledged transactions.
 
-That happens to a semi-sync replica that is cut off together with its primary. It has committed them, so no rewind is
-possible. The clone restarts mysqld, and with it the rejoin service, which continues from a file.
+That happens to a semi-sync replica that is cut off together with its primary, and to an old primary that cannot be
+rewound. The clone restarts mysqld, and with it the rejoin service, which continues from a file.
 """
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import fcntl
 import json
 import os
 import time
-from typing import Any, Callable, Mapping, Optional, Union
+from typing import Any, Callable, Iterator, Mapping, Optional, Union
 
 from .. import durable_file
 from ..clone import copy
@@ -20,7 +21,7 @@ from ..clone.facts import read_progress
 from ..clone.plan import choose_donor, donors_in_order
 from ..clone.progress import COMPLETED, RUNNING
 from ..errors import HaError
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason
 from ..server.read import read_state
 from ..server.session import Session
@@ -31,9 +32,10 @@ from .announce import announce
 from .config import Config
 from .verdict import Replica
 
-NAME = "clone.json"
+NAME, COMPLETED_NAME = "clone.json", "cloned.json"
 MAX_ATTEMPTS = 3
 RETRY_AFTER = 10.0
+RESTART_WITHIN = 120.0
 _WITHIN, _CLONE_WITHIN = 10.0, 7 * 86_400.0
 
 UNDER_WAY, ENDED, GIVEN_UP = "under_way", "ended", "given_up"
@@ -59,16 +61,16 @@ class Attempt:
         return copy.PreparedClone.of(self.prepared)
 
 
-def is_allowed(state: ServerState, gtids: GtidSet, found: Replica) -> bool:
+def is_allowed(state: ServerState, gtids: GtidSet, found: Replica, as_primary: GtidSet = EMPTY) -> bool:
     """Return whether the server may be cloned without an operator, if these GTIDs are proven unacknowledged. Pure.
 
-    It must be a semi-sync replica in service that a failover deregistered. Transactions of its own need an operator:
-    either it was the primary and could not be rewound, or a client wrote to it.
+    It must be a server in service that a failover deregistered. Transactions of its own need an operator, because a
+    client may have received OK, unless they are among ``as_primary`` (``Finding.unacknowledged``).
     """
     entry = next((m for m in found.term.members if m.server_uuid == state.server_uuid), None)
     if entry is None or entry.acknowledges or entry.read_replica or entry.out or entry.replication_delay:
         return False
-    return not gtids.of([state.server_uuid])
+    return gtids.of([state.server_uuid]) <= as_primary
 
 
 def donor_for(state: ServerState, found: Replica, observation: Observation) -> Union[ServerState, Reason]:
@@ -102,6 +104,13 @@ class Cloner:
 
     def start(self, last: Attempt) -> str:
         """Replace this server's data. On success mysqld restarts, which ends this process."""
+        with _lock(self.settings.records) as taken:
+            if taken:
+                return self._start(last)
+        self.log("leaving the clone to mysql_rejoin, which is running")
+        return GIVEN_UP
+
+    def _start(self, last: Attempt) -> str:
         login, state = self.settings.clone, read_state(self.local(), within=_WITHIN)
         donor = donor_for(state, self.found, self.others.observe(within=peers.POLL_TIMEOUT))
         if isinstance(donor, Reason):
@@ -140,6 +149,7 @@ class Cloner:
             if just_cloned:
                 copy.finish(self.local(), attempt.clone, within=_WITHIN)
         if completed:
+            write(self.settings.records, attempt, COMPLETED_NAME)
             self._announce(attempt, VERIFIED, f"cloned from {attempt.clone.donor}")
         if attached:
             forget(self.settings.records)
@@ -161,17 +171,48 @@ class Cloner:
         announce(row, self.others.member(self.found.primary.name), self.settings.keeper, within=_WITHIN)
 
 
-def read(directory: str, server_uuid: str) -> Optional[Attempt]:
-    """Return this server's unfinished clone. An unreadable file counts as none."""
-    with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(directory, NAME), "rb") as file:
+@contextlib.contextmanager
+def _lock(directory: str) -> Iterator[bool]:
+    """Try to become the only process on this host that may start a clone. Yield whether that succeeded."""
+    with contextlib.ExitStack() as stack:
+        taken = True
+        try:
+            durable_file.make_directory(directory)
+            handle = os.open(directory, os.O_RDONLY | os.O_CLOEXEC)
+            stack.callback(os.close, handle)
+            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError as error:
+            # Without the directory, no automatic clone starts: it could not write its file.
+            taken = not isinstance(error, BlockingIOError)
+        yield taken
+
+
+@contextlib.contextmanager
+def excluded(directory: str, server_uuid: str) -> Iterator[Optional[Attempt]]:
+    """Wait for an automatic clone, and let none start during the block. Yield the one that has completed meanwhile."""
+    before, seen_at = read(directory, server_uuid, COMPLETED_NAME), time.monotonic()
+    while True:
+        with _lock(directory) as taken:
+            if not taken:
+                seen_at = time.monotonic()
+            elif read(directory, server_uuid) is None or time.monotonic() - seen_at > RESTART_WITHIN:
+                completed = read(directory, server_uuid, COMPLETED_NAME)
+                yield completed if completed != before else None
+                return
+        time.sleep(1.0)
+
+
+def read(directory: str, server_uuid: str, name: str = NAME) -> Optional[Attempt]:
+    """Return this server's unfinished clone, or its last completed one. An unreadable file counts as none."""
+    with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(directory, name), "rb") as file:
         attempt = Attempt(**json.load(file))
         return attempt if attempt.server_uuid == server_uuid else None
     return None
 
 
-def write(directory: str, attempt: Attempt) -> None:
+def write(directory: str, attempt: Attempt, name: str = NAME) -> None:
     """:raises HaError: ``record_unwritable``."""
-    path = os.path.join(directory, NAME)
+    path = os.path.join(directory, name)
     try:
         durable_file.make_directory(directory)
         durable_file.replace(path, json.dumps(dataclasses.asdict(attempt)) + "\n").close()

@@ -17,7 +17,7 @@ from ..refusal import Reason, Refusal
 from ..server.state import TO_BE_CLONED, Rejoin
 from ..topology.withdrawal import Withdrawal
 from . import record, stopped_server
-from .evidence import Evidence, find_evidence
+from .evidence import Evidence, dropped_commits, find_evidence
 from .plan import NewPrimary, NothingToRewind, RewindPlan, StoppedServer, plan_rewind
 from .rewind import ArchiveSettings, archive_transactions
 from .stopped_server import ServerPaths
@@ -25,10 +25,14 @@ from .stopped_server import ServerPaths
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """``withdrawal``: set if the proof is false. ``doubts``: why clients may have received OK even if it is not."""
+    """``withdrawal``: set if the proof is false. ``doubts``: why clients may have received OK even if it is not.
+
+    ``unacknowledged``: the server's own transactions that the proof covers, if there is neither.
+    """
 
     withdrawal: Optional[Withdrawal] = None
     doubts: tuple[Reason, ...] = ()
+    unacknowledged: GtidSet = EMPTY
 
     @property
     def lost(self) -> GtidSet:
@@ -79,7 +83,8 @@ class ProofCheck:
         tails = (*stopped_server.read_earlier_tails(self.paths, files.tail, kept), files.tail)
         found = find_evidence(self.server_uuid, tails, kept, executed=executed, rewound=rewound)
         if not found.acknowledged:
-            return Finding(known, tuple(_doubts(found)))
+            doubts = tuple(_doubts(found))
+            return Finding(known, doubts, EMPTY if known or doubts else dropped_commits(self.server_uuid, tails, kept))
         archive = rewind.archive if rewind else self._archive(found.dropped)
         withdrawal = Withdrawal(self.name, self.server_uuid, before.term, str(found.dropped), archive, found.sentence)
         self._record(withdrawal)

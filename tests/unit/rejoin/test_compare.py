@@ -102,6 +102,8 @@ class FakeServer:
                     self._set(*change)
                 self.pending.clear()
             return [{"late": int(self.late)}]
+        if "binlog_row_value_options" in sql:
+            return [{"partial": ""}]
         if sql.startswith("SHOW CREATE"):
             return self._shown(sql)
         if sql in (cascades.FOREIGN_KEYS, cascades.ALTERED_SINCE):
@@ -304,6 +306,14 @@ def test_concurrently_changed_row_is_rechecked(pair: Pair) -> None:
     pair.returning.before_waiting = meanwhile
     found = pair.compare(TAIL)
     assert found.verdict == compare_module.EQUAL and not left[0]
+
+
+@pytest.mark.parametrize(("applied", "verdict"), [(True, compare_module.EQUAL), (False, compare_module.UNKNOWN)])
+def test_hot_row_is_accepted_once_the_applier_overwrites_it(pair, applied, verdict):
+    counter = iter(range(1000))
+    for server in (pair.primary, pair.returning) if applied else (pair.primary,):
+        server.before_reading = lambda server=server: server.commit("t", 1, f"busy{next(counter)}")
+    assert pair.compare(TAIL, accept_overwritten=True).verdict == verdict
 
 
 def test_continuously_changing_row_is_unknown(pair: Pair) -> None:

@@ -137,7 +137,9 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(
         follow,
         "compare",
-        lambda *_args: SimpleNamespace(verdict=scene.verdict, why=f"rows are {scene.verdict}", for_good=scene.for_good),
+        lambda *_args, **_kwargs: SimpleNamespace(
+            verdict=scene.verdict, why=f"rows are {scene.verdict}", for_good=scene.for_good
+        ),
     )
     monkeypatch.setattr(
         follow,
@@ -372,6 +374,52 @@ def test_replica_that_applied_unacknowledged_transactions_is_cloned(
     code = follow.RejoinService(loaded, scene.lines.append, now=lambda: 1.0, host="db1").run()
     expected = [] if hindrance else [self_clone.Attempt(uuid(1), str(gtids("3:1")), "/archive/made")]
     assert (code, started) == (0 if hindrance else follow.EXIT_AGAIN, expected)
+
+
+def clones_started(scene, config_values, monkeypatch):
+    started = []
+    monkeypatch.setattr(self_clone.Cloner, "_start", lambda _self, it: started.append(it.gtids) or self_clone.UNDER_WAY)
+    loaded = config.parse(json.dumps({**config_values, "clone_user": "c"}))
+    follow.RejoinService(loaded, scene.lines.append, now=lambda: 1.0, host="db1").run()
+    return started
+
+
+@pytest.mark.parametrize(("covered", "cloned"), [("1:101-102", True), ("1:101", False)])
+def test_old_primary_is_cloned_only_if_the_proof_covers_all_its_writes(
+    scene, config_values, monkeypatch, covered, cloned
+):
+    scene.own = bare(1, executed=gtids("1:1-102"), term=AFTER_FAILOVER)
+    monkeypatch.setattr(follow.ProofCheck, "run", lambda *_args, **_kwargs: follow.Finding(None, (), gtids(covered)))
+    monkeypatch.setattr(follow.errant, "find_acknowledgement_risks", lambda *_args: ())
+    assert clones_started(scene, config_values, monkeypatch) == [str(gtids("1:101-102"))] * cloned
+
+
+@pytest.mark.parametrize(("verdict", "cloned"), [(compare.UNKNOWN, True), (compare.DIFFERENT, False)])
+def test_rewound_server_is_cloned_if_it_cannot_be_compared(scene, config_values, monkeypatch, verdict, cloned):
+    scene.pending()
+    scene.verdict, scene.for_good = verdict, True
+    assert clones_started(scene, config_values, monkeypatch) == [str(gtids("1:101"))] * cloned
+
+
+def test_no_automatic_clone_starts_during_an_operators_rejoin(scene, config_values, monkeypatch):
+    scene.pending()
+    scene.verdict, scene.for_good = compare.UNKNOWN, True
+    with self_clone.excluded(scene.records, uuid(1)):
+        assert not clones_started(scene, config_values, monkeypatch)
+
+
+def test_operators_rejoin_waits_for_the_automatic_clone(scene, monkeypatch):
+    attempt = self_clone.Attempt(uuid(1), "x", "/archive", 1)
+
+    def completes(_seconds):
+        self_clone.write(scene.records, attempt, self_clone.COMPLETED_NAME)
+        self_clone.forget(scene.records)
+
+    self_clone.write(scene.records, attempt)
+    monkeypatch.setattr(self_clone.time, "sleep", completes)
+    for expected in (attempt, None):
+        with self_clone.excluded(scene.records, uuid(1)) as cloned:
+            assert cloned == expected
 
 
 def test_transactions_of_a_primary_that_continued_alone_are_never_discarded(scene: Any) -> None:
