@@ -53,16 +53,16 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_month multi_primary_conflict router_restart
 WITNESS_DRILLS := witness_only_has_it witness_lost witness_disk_full witness_torn
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # These need a manager, as the playbook drills do.
-MANAGED_DRILLS := ordinary_month power_cut second_crash forgetful_replica proof_withdrawn upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS) $(WITNESS_DRILLS)
+MANAGED_DRILLS := ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation proof_withdrawn upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
 MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
 
 VENV := build/venv/bin
 DRILL_ARGS = $(if $(SEED),--seed $(SEED)) $(if $(DRIVER),--driver $(DRIVER))
-MATRIX_ARGS = $(if $(MEGABYTES),--megabytes $(MEGABYTES)) $(DRILL_ARGS)
+MATRIX_ARGS = $(if $(LOAD),--load $(LOAD)) $(if $(MEGABYTES),--megabytes $(MEGABYTES)) $(DRILL_ARGS)
 LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
 # Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
@@ -72,7 +72,7 @@ PLAYBOOK := $(VENV)/ansible-playbook
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
@@ -122,7 +122,7 @@ else
 endif
 
 .PHONY: drills
-drills: deployed ## run the fault matrix: GATE=1, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
+drills: deployed ## run the fault matrix: GATE=1, LOAD=insert, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(GATE),--gate) $(if $(REPEAT),--repeat $(REPEAT)) \
 	  $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 

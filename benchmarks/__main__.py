@@ -16,6 +16,7 @@ from benchmarks import (
     consistency,
     emergency_failover,
     false_failover,
+    full_load,
     group_replication,
     haproxy_outage,
     innodb_cluster,
@@ -82,6 +83,9 @@ BENCHMARKS: Mapping[str, Entry] = {
     ),
     false_failover.NAME: Entry(
         false_failover.run, "full load on all cores: no false failover, and the margin to the thresholds"
+    ),
+    full_load.NAME: Entry(
+        full_load.run, "sustained rate and outages of disk, sidecars and InnoDB Cluster (by name)", 0
     ),
     power_cut.NAME: Entry(
         power_cut.run, "power cut on all hosts: time from the second mysqld that responds to the first write", 3

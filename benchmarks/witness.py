@@ -60,7 +60,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     with witnesses.deployed(cluster, witnesses.SIDECAR, logs):
         _throughput(cluster, runs, QUICK_SECONDS if quick else SECONDS, rates)
         yield _failover(cluster, runs, version)
-        yield _memory(_switch(cluster, WITNESS), QUICK_MEGABYTES if quick else MEGABYTES, version)
+        yield _memory(switch_mode(cluster, WITNESS), QUICK_MEGABYTES if quick else MEGABYTES, version)
     group = InnoDBCluster.open()
     try:
         commit_rates(group.access, group.primary()[0], runs, rates[GROUP], CLIENTS)
@@ -86,7 +86,7 @@ def _ratios(series: Series, base: Series) -> Series:
     return Series("1", tuple(a / b for a, b in zip(series.samples, base.samples, strict=True)), HIGHER)
 
 
-def _switch(cluster: Cluster, acknowledgement: str) -> Cluster:
+def switch_mode(cluster: Cluster, acknowledgement: str) -> Cluster:
     """Change the mode online, as the role ``replication`` does. The sidecars stay installed."""
     changed = witnesses.acknowledging(cluster, acknowledgement)
     changed.converge(frozenset())
@@ -105,11 +105,11 @@ def _primary(cluster: Cluster) -> tuple[Member, list[str]]:
 
 
 def _throughput(cluster: Cluster, runs: int, seconds: float, into: dict[str, Samples]) -> None:
-    disk = _switch(cluster, DISK)
+    disk = switch_mode(cluster, DISK)
     primary, others = _primary(disk)
 
     def measure(mode: str, count: int) -> None:
-        _switch(cluster, WITNESS if mode in (WITNESS, UNSYNCED) else DISK)
+        switch_mode(cluster, WITNESS if mode in (WITNESS, UNSYNCED) else DISK)
         with ExitStack() as stack:
             if mode == MEMORY:
                 switch = stack.enter_context(switched(disk, primary.name, others))
@@ -138,7 +138,7 @@ def _failover(cluster: Cluster, runs: int, version: str) -> Result:
     rng, unproven = random.Random(1), list[str]()
     with Watch() as watch:
         for _number, mode in alternating(list(seconds), runs):
-            changed, phases = _switch(cluster, mode), Phases()
+            changed, phases = switch_mode(cluster, mode), Phases()
             delay = rng.uniform(0, emergency_failover.MAX_DETECTION_DELAY)
             seconds[mode].append(emergency_failover.sample(changed, delay, phases, unproven))
             log_progress(f"{NAME} failover {mode}: {seconds[mode][-1]:.3f} s ({phases.last()})")

@@ -25,6 +25,7 @@ from drills.group import month
 from drills.group import run as group
 from drills.large import MEGABYTES
 from drills.lifecycle import run as lifecycle
+from drills.overload import run as overload
 from drills.power import mutants as power_mutants
 from drills.power import run as power
 from drills.read_replicas import run as read_replicas
@@ -43,6 +44,7 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import Hosts
 from harness.progress import log_progress
+from harness.sysbench import WORKLOADS
 from lab.errors import LabError
 
 
@@ -74,6 +76,7 @@ def parser() -> argparse.ArgumentParser:
     matrix_parser = add("matrix", "run the scenarios of the fault matrix", seed=True)
     matrix_parser.add_argument("names", nargs="*", metavar="SCENARIO", help="scenarios to run (default: all)")
     matrix_parser.add_argument("--gate", action="store_true", help=f"run only the {len(GATE)} release gate scenarios")
+    matrix_parser.add_argument("--load", choices=WORKLOADS, default="", help="add full load from sysbench")
     matrix_parser.add_argument("--run-seed", type=int, help="replay one run of one scenario")
     _add_count(matrix_parser, "--repeat", 1, "runs per scenario")
     _add_count(matrix_parser, "--megabytes", MEGABYTES, "size of a large transaction")
@@ -115,6 +118,8 @@ def parser() -> argparse.ArgumentParser:
     for name, (description, cases) in group.DRILLS.items():
         add(name, description, cases, group.MUTANTS.get(name, ()))
     add(forgetful.NAME, forgetful.DESCRIPTION, forgetful.CASES, forgetful.MUTANTS)
+    for name, (description, overload_cases) in overload.DRILLS.items():
+        add(name, description, overload_cases, overload.mutants_of(name))
     add(month.NAME, month.DESCRIPTION, month.EVENTS, month.MUTANTS)
     for name, broken in routed.DRILLS.items():
         add(name, BY_NAME[name].description, (), broken, seed=True)
@@ -190,6 +195,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return backup.run(cluster, options.command, options.cases, options.rounds, seed, options.mutant)
         if options.command == forgetful.NAME:
             return forgetful.run(cluster, options.cases, options.mutant)
+        if options.command in overload.DRILLS:
+            return overload.run(cluster, options.command, options.cases, options.mutant)
         if options.command == withdrawal.NAME:
             return withdrawal.run(cluster, options.cases, options.mutant)
         if options.command == reconcile.NAME:
@@ -209,7 +216,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return soak.run(cluster, options.minutes, seed, options.driver, options.round_seed)
         chosen = [BY_NAME[name] for name in options.names] or list(GATE if options.gate else SCENARIOS)
         return matrix.run(
-            cluster, chosen, options.repeat, seed, options.driver, options.run_seed, megabytes=options.megabytes
+            cluster, chosen, options.repeat, seed, options.driver, options.run_seed, options.megabytes, options.load
         )
     except (HarnessError, DrillError, HaError, LabError) as error:
         log_progress(f"{type(error).__name__}: {error}")

@@ -32,8 +32,9 @@ def run(
     wanted: str,
     run_seed: int | None = None,
     megabytes: int = MEGABYTES,
+    workload: str = "",
 ) -> int:
-    """Run the matrix and return the exit status: 0 if there was no violation."""
+    """Run the matrix and return the exit status: 0 if there was no violation. ``workload``: of sysbench."""
     present = features(cluster.access)
     skipped = {one.name: reason for one in scenarios if (reason := one.does_not_apply(present))}
     scenarios = [one for one in scenarios if one.name not in skipped]
@@ -53,8 +54,13 @@ def run(
         for scenario in scenarios:
             one_seed = plan.seed_of(seed, scenario.name, number) if run_seed is None else run_seed
             drawn = plan.draw(scenario, one_seed, driver=driver.name, number=number, runs=repeat)
-            found = Run(cluster, driver, drawn, RESULTS / f"{scenario.name}-{number + 1}", megabytes).go()
-            log_result(found, again=f"make drills SCENARIO={scenario.name} RUN_SEED={one_seed}")
+            directory = RESULTS / f"{scenario.name}-{number + 1}"
+            found = Run(cluster, driver, drawn, directory, megabytes, workload=workload).go()
+            log_result(
+                found,
+                again=f"make drills SCENARIO={scenario.name} RUN_SEED={one_seed}"
+                + f" LOAD={workload}" * bool(workload),
+            )
             results.append(found)
             found_so_far = report.document(
                 results,

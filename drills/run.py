@@ -53,6 +53,7 @@ from harness.hosts import KILLED
 from harness.machine import Watch
 from harness.program import Program
 from harness.progress import log_progress
+from harness.sysbench import full_load, wait_applied
 from harness.writer import Writer
 from lab import faults
 from lab.errors import LabError
@@ -82,6 +83,7 @@ class Run:
         megabytes: int = MEGABYTES,
         *,
         mutant: Mutant | None = None,
+        workload: str = "",
     ) -> None:
         self._cluster = cluster
         self._driver = driver
@@ -98,6 +100,7 @@ class Run:
         self._elected = ""
         self._clients_on = ""
         self._mutant = mutant
+        self._workload = workload
         self._changes = contextlib.ExitStack()
         self._closures: list[write_port.Closure] = []
 
@@ -149,6 +152,11 @@ class Run:
             with self._changes:
                 if self._mutant is not None:
                     self._changes.enter_context(self._mutant(self._cluster, old.name))
+                if self._workload:
+                    prepared = full_load(self._cluster.hosts, old.name, writer.endpoint, [self._workload])
+                    full = self._changes.enter_context(prepared)
+                    wait_applied(reach, old.name)
+                    self._changes.enter_context(full.running(writer.endpoint, self._workload))
                 with writer:
                     try:
                         writer.wait(old.server_uuid, LEAST_BEFORE, 60)

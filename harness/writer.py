@@ -18,6 +18,8 @@ _PREFIX = "writer-"
 KEPT, FRESH, PAUSE_MS = 8, 2, 50
 """Persistent connections, per-transaction connections, and the pause between two transactions on each. This gives at
 most 200 transactions per second, a load that causes no replication lag."""
+PROBE = {"connections": 1, "fresh_connections": 1, "read_timeout": 3.0}
+"""The least load that measures an outage, beside clients that saturate the servers."""
 
 
 def remove_old_logs() -> None:
@@ -104,6 +106,11 @@ class Writer:
     def wait_elsewhere(self, server_uuid: str, count: int, within: float) -> list[dict[str, Any]]:
         """Wait until other servers have acknowledged ``count`` transactions."""
         return self._until(lambda: self.elsewhere(server_uuid), f"servers other than {server_uuid}", count, within)
+
+    def outage(self, server_uuid: str, within: float) -> float:
+        """Wait for writes on another server, and return the seconds since that server's last acknowledgement."""
+        first = self.wait_elsewhere(server_uuid, 5, within)[0]
+        return float(first["ended"] - self.acknowledged(server_uuid)[-1]["ended"])
 
     def _until(
         self, poll: Callable[[], list[dict[str, Any]]], by: str, count: int, within: float

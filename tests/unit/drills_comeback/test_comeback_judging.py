@@ -22,6 +22,7 @@ from drills.distance import run as distance
 from drills.group import month
 from drills.group import run as group
 from drills.lifecycle import run as lifecycle
+from drills.overload import run as overload
 from drills.power import run as power
 from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
@@ -222,6 +223,7 @@ def test_makefile_knows_the_drills() -> None:
     assert f"WITNESS_DRILLS := {' '.join(witness.DRILLS)}\n" in makefile
     assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
         forgetful.NAME,
+        *overload.DRILLS,
         power.NAME,
         withdrawal.NAME,
         "$(ROUTED_DRILLS)",
@@ -241,6 +243,7 @@ def test_makefile_knows_the_drills() -> None:
     managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
     assert managed and set(managed[1].split()) == {
         forgetful.NAME,
+        *overload.DRILLS,
         withdrawal.NAME,
         *unattended.DRILLS,
         *disaster.DRILLS,

@@ -1,0 +1,1 @@
+"""Drills at full load."""
