@@ -233,7 +233,9 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
             for name, mark in marks.items()
             if isinstance(mark.answer, Sample) and mark.answer.attached_to(term.primary_uuid)
         )
-        result = dataclasses.replace(result, attached=attached)
+        # A busy replica misses a poll now and then. Its lost connection must still count as evidence of a crash.
+        busy = {name for name in result.attached if name in marks and marks[name].misses in (1, 2)}
+        result = dataclasses.replace(result, attached=attached | busy)
     return result
 
 

@@ -59,6 +59,17 @@ def test_crash_is_detected_in_first_poll(size: int, k: int) -> None:
     assert story.verdict.primary == "db1" and story.verdict.primary_uuid == uuid_of(1)
 
 
+@pytest.mark.parametrize(("missed", "verdict"), [(1, DEAD), (3, UNKNOWN)])
+def test_crash_is_detected_at_once_after_a_replica_missed_a_poll(missed, verdict):
+    story = healthy_cluster()
+    story.replicas["db3"].reachable = False
+    for _poll in range(missed):
+        story.tick()
+    story.replicas["db3"].reachable = True
+    story.kill()
+    assert story.tick().verdict == verdict
+
+
 def test_receivers_still_connected_trigger_early_poll() -> None:
     story = healthy_cluster()
     story.kill()
