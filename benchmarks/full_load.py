@@ -159,7 +159,7 @@ def _semi_sync(cluster: Cluster, measure: Measurements, runs: int) -> None:
         measure.crashes(subject, runs)
         for workload in WORKLOADS:
             measure.switchover(subject, workload)
-    measure.crash(subject, "outage_long", "insert", LONG_SECONDS)
+    measure.crash(SemiSync(cluster, WITNESS), "outage_long", "insert", LONG_SECONDS)
 
 
 def _group(measure: Measurements, load: sysbench.FullLoad, runs: int) -> None:

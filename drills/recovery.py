@@ -79,11 +79,10 @@ def bring_back(cluster: Cluster, since: float) -> Returned:
                 and cluster.reached(diagnosis.primary)
             ):
                 rewound = _rejoined(cluster, diagnosis.primary, since, cloned=False)
-                for server, (gtids, path) in (
-                    _rejoined(cluster, diagnosis.primary, since, cloned=True) | rewound
-                ).items():
+                cloned = _rejoined(cluster, diagnosis.primary, since, cloned=True)
+                for server, (removed, path) in (cloned | rewound).items():
                     if server in rewound or server not in paths:
-                        errant[server], paths[server] = gtids, path.partition(", ")[0]
+                        errant[server], paths[server] = removed, path.partition(", ")[0]
                 manifests = {server: _manifest(cluster, server, path) for server, path in paths.items()}
                 return Returned(diagnosis.primary, diagnosis.primary_uuid, errant, manifests, frozenset(rewound))
             else:

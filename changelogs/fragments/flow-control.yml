@@ -17,3 +17,5 @@ bugfixes:
   - manager - a replica that is 30 s behind makes the status a WARNING, which stayed OK. ``MemberBehind`` fires at that lag too, instead of 300 s.
   - manager - the outage of a switchover no longer includes its preparation, during which writes continue.
   - server role - a rewound server was never verified while the application kept updating one of the rolled-back rows.
+  - manager - a crash was detected 2 s late if a busy replica had missed the poll before it.
+  - manager - a server that needed long to catch up waited up to two minutes more to be registered.

@@ -63,7 +63,7 @@ def _round(
             checks = case(Stage(cluster, watching, writer, old, known))
             if not all(each["holds"] for each in checks):
                 return checks, {}
-            checks.append(check("whole", [], f"after {wait_until_healthy(cluster, WITHIN):.0f} s more"))
+            checks.append(check("whole", [], f"after {wait_until_healthy(cluster, WITHIN, every=3):.0f} s more"))
     finally:
         cluster.hosts.heal()
     sysbench.wait_applied(cluster.access, cluster.primary().name)

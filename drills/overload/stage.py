@@ -41,7 +41,7 @@ class Stage:
         return self.cluster.hosts.sql(name, statement)
 
     def wait(self, holds: Callable[[], object], what: str, within: float = 60.0) -> None:
-        wait_until(lambda: bool(holds()), deadline=within, what=what, hint="see mysql-ha status", every=0.5)
+        wait_until(lambda: bool(holds()), deadline=within, what=what, hint="see mysql-ha status", every=2)
 
     def commit_delay(self) -> int:
         return int(self.sql(self.old.name, f"SELECT @@GLOBAL.{DELAY}"))

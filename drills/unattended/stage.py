@@ -99,7 +99,7 @@ class Stage:
                     self.cluster.hosts.heal(name, fault)
 
 
-def wait_until_healthy(cluster: Cluster, within: float) -> float:
+def wait_until_healthy(cluster: Cluster, within: float, every: float = _POLL_INTERVAL) -> float:
     """Return the seconds until every server is back, registered and acknowledging, without intervention.
 
     :raises DrillError: an operator would be needed.
@@ -116,4 +116,4 @@ def wait_until_healthy(cluster: Cluster, within: float) -> float:
             why = str(error)
         if time.monotonic() - began > within:
             raise DrillError(f"the cluster is not healthy within {within:g} s: {why}")
-        time.sleep(_POLL_INTERVAL)
+        time.sleep(every)

@@ -73,7 +73,7 @@ groups:
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: no candidate can apply its backlog within mysql_ha_max_failover_lag"
+          summary: "{{ $labels.cluster }}: no candidate can apply its backlog within the limit of flow control"
           runbook: "Look for a long statement or a lock on the replicas, and pause batch jobs."
           section: "docs/flow-control.md#when-the-limit-is-exceeded"
       - alert: MemberBehind

@@ -53,7 +53,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "rows": frozenset({"base", "server"}),
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING,
-    "replication": _READING | {"binlog", "clone", "service_runner"},
+    "replication": _READING | {"binlog", "clone"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"},
     "keeper": _READING
@@ -71,19 +71,20 @@ PACKAGES: dict[str, frozenset[str]] = {
     "recovery": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group"},
+    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "flow_control"},
     "migration": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"},
+    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
+    | {"flow_control"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
-    "group": _READING | {"clone", "journal", "flow_control"} | _SERVICE,
+    "group": _READING | {"clone", "journal", "flow_control", "atomic_json"} | _SERVICE,
     "router": frozenset({"base", "server"}) | _SERVICE,
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control"},
+    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control", "atomic_json"},
 }
 PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}

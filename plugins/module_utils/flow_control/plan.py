@@ -13,7 +13,7 @@ from typing import Collection, Mapping, Optional
 
 from .backlog import OVERLOAD, Backlog
 
-LEAST_SHARE, LEAST_SHARE_FOR_REJOIN, LEAST_SHARE_AFTER_STALL = 0.5, 0.67, 0.9
+LEAST_SHARE, LEAST_SHARE_AFTER_STALL = 0.5, 0.9
 """The lowest commit rate that is aimed at, as a share of the apply rate."""
 GROUP_DEFAULT_THRESHOLD = 25_000
 """MySQL's default for group_replication_flow_control_applier_threshold."""
@@ -62,7 +62,7 @@ def next_throttle(
     least = LEAST_SHARE_AFTER_STALL if after_stall and limit else LEAST_SHARE
     needed = best_candidate({name: each for name, each in backlogs.items() if name in rejoining and not each.stalled})
     if needed and backlogs[needed].transactions > backlog.transactions:
-        backlog, least = backlogs[needed], LEAST_SHARE_FOR_REJOIN
+        backlog, least = backlogs[needed], LEAST_SHARE
     if not backlog.busy:
         delay *= _LEAST_STEP ** (_RESPONSE / _response(delay)) if limit else 1.0
     elif backlog.seconds is not None and (delay or backlog.seconds > limit / 4):

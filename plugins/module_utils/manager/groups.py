@@ -123,7 +123,7 @@ def explained(name: str, known: Entry) -> dict[str, Any]:
         else "the group would lose quorum and could not elect a new primary"
     )
     expected = known["failover"]["expected_s"] if elects else None
-    rest = {"expected_s": expected, "plan": [], "obstacles": [], "durability": []}
+    rest: dict[str, Any] = {"expected_s": expected, "plan": [], "obstacles": [], "durability": []}
     return {"cluster": name, "verdict": known["verdict"], "reasons": known["reasons"], "would": would, **rest}
 
 

@@ -494,10 +494,8 @@ class Manager:
     def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
         why = self._run_automatic(cluster, asked, self._is_due)
-        delay = auto_repair.retry_delay(refused + 1)
-        if asked.operation == BRING_BACK:
-            delay = min(delay, auto_repair.REGISTER_RETRY_MAX)
-        cluster.returns[asked.member] = (refused + 1, self._clock() + delay)
+        longest = auto_repair.REGISTER_RETRY_MAX if asked.operation == BRING_BACK else auto_repair.RETRY_MAX
+        cluster.returns[asked.member] = (refused + 1, self._clock() + auto_repair.retry_delay(refused + 1, longest))
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 

@@ -6,6 +6,7 @@ The role ``server`` runs this before it replaces the option file, with the new t
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import os
 import sys
@@ -17,7 +18,6 @@ from ..server.option_files import parse_option_file
 from ..server.pool import Pool
 from ..server.session import Login
 from ..server.state import ON, Member
-from ..service_runner import argument_parser
 from . import repoint
 
 WORKERS = "replica_parallel_workers"
@@ -82,7 +82,8 @@ def _replace_keeping_time(path: str, text: str) -> None:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argument_parser(None, "Apply the tuning options on standard input to the MySQL server on this host.")
+    parser = argparse.ArgumentParser(description="Apply the tuning options on standard input to the local server.")
+    parser.add_argument("--config", required=True)
     parser.add_argument("--socket", required=True)
     parser.add_argument("--cluster", required=True)
     options = parser.parse_args(arguments)

@@ -117,7 +117,7 @@ def test_server_that_a_failover_needs_catches_up_at_full_load():
     model.rejoining = ["old"]
     assert model.run(20)[0] > 480
     model.capacities["old"] = 500
-    assert model.run(75)[0] > 330
+    assert model.run(50)[0] > 250
     assert model.needs("old") < model.limit
 
 

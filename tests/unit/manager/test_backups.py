@@ -426,6 +426,7 @@ def test_backup_metrics_match_alert_rules() -> None:
 
 def test_alert_rules_and_dashboard_use_existing_metrics() -> None:
     every = {"ledger": cluster(backups=copied(), last_recovery=recovery(), failover={"possible": True})}
+    every["ledger"]["failover"].update(backlog_s=0.0, max_lag_s=2.0)
     every["ledger"]["members"]["db3"].update(witness=True, witness_bytes=1, witness_limit_bytes=2, unreplicated=0)
     known = samples(metrics.render(status({**STATES, **every}), (), NOW))
     for path in (Path(__file__).resolve().parents[3] / "extensions" / "monitoring").iterdir():

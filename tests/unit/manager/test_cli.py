@@ -94,12 +94,13 @@ x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover
     why  No change of heartbeat, queued GTID or relay position on 2 of 2 members in two ticks.
     last 2026-01-31 03:12:03 UTC: db1 is being replaced.
 
-! lagging  WARNING: degraded for 3 d  term 4  n 2  k 1
+! lagging  WARNING: degraded for 3 d, replication lag  term 4  n 2  k 1
     db1    primary           writable             one/a
       db2  replicating       read-only lag 5 min  one/b
   x   db3  wrong source db2  read-only lag 0.2 s  one/c  its source db2 is not the primary
     why  The heartbeat row of db1 shows that its disk is full.
          db3 is not replicating from the primary: run the playbook lossless.mysql_ha.site.
+         db2 is 5 min behind.
 
 = paused  OK: healthy for 3 d, paused  term 4  n 2  k 1
     db1    primary      writable             one/a

@@ -66,6 +66,8 @@ def test_one_cluster_comes_from_the_inventory() -> None:
             "acknowledgement": "disk",
             "lower_k": "to_remaining",
             "block_budget": 2.0,
+            "switchover_timeout": 120.0,
+            "max_failover_lag": 2.0,
             "innodb_cluster": False,
             "layout": {
                 "acknowledgements": 1,

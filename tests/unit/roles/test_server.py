@@ -259,7 +259,11 @@ def bare(name: str) -> str:
     return re.sub(str(variables()["__server_setting_prefixes"]), "", name)
 
 
-ONLY_A_DEFAULT = {"binlog_transaction_compression": "ON", "binlog_transaction_dependency_tracking": "WRITESET"}
+ONLY_A_DEFAULT = {
+    "innodb_io_capacity": "it depends on the disks",
+    "binlog_transaction_compression": "ON",
+    "binlog_transaction_dependency_tracking": "WRITESET",
+}
 
 
 def test_plain_defaults_can_be_overridden() -> None:
