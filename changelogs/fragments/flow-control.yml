@@ -19,3 +19,4 @@ bugfixes:
   - server role - a rewound server was never verified while the application kept updating one of the rolled-back rows.
   - manager - a crash was detected 2 s late if a busy replica had missed the poll before it.
   - manager - a server that needed long to catch up waited up to two minutes more to be registered.
+  - mysql_failover - a switchover at full load was refused because of short transactions that had queued for a row lock.

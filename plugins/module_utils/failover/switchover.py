@@ -8,7 +8,7 @@ chooses the target.
 from __future__ import annotations
 
 import dataclasses
-from typing import Mapping, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError, combine_errors
 from ..gtid import GtidSet
@@ -31,7 +31,8 @@ a second and blocks all reads of global variables. The keeper there, which polls
 server is read-only, or it keeps the VIP for that long.
 """
 SETTLE_SECONDS = 3.0
-"""Seconds for which a target that is within ``block_budget`` may try to get closer."""
+"""Seconds for which a target that is within ``block_budget`` may try to get closer, and a long transaction may end."""
+_RECHECK_SECONDS = 0.25
 
 
 def move_primary(run: Run, start: Start, observation: Observation) -> Report:
@@ -40,8 +41,7 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
     :raises HaError: the switchover was rolled back and the old primary accepts writes, except as ``not_undone`` in the
         evidence says.
     """
-    blockers = run.effects.blockers(start.old_primary, run.request.block_budget)
-    refusal = plan.check_long_transactions(start, blockers)
+    refusal = plan.check_long_transactions(start, _long_transactions(run, start))
     if refusal:
         run.refuse(refusal)
     states = observation.states
@@ -87,6 +87,18 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
 
 
 # --- before the point of no return ----------------------------------------------------------------------------------
+def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
+    """Return the old transactions that do not end soon. At full load, a short one can queue for seconds for its row."""
+    found = run.effects.blockers(start.old_primary, run.request.block_budget)
+    until = run.effects.clock() + SETTLE_SECONDS
+    while found and run.effects.clock() < until:
+        run.effects.wait(_RECHECK_SECONDS)
+        threads = {each["thread"] for each in found}
+        again = run.effects.blockers(start.old_primary, run.request.block_budget)
+        found = [each for each in again if each["thread"] in threads]
+    return found
+
+
 def _repoint_all(run: Run, states: Sequence[ServerState], target: Member) -> None:
     """Re-point these servers to the target as semi-sync replicas.
 
