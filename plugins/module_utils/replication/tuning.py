@@ -13,6 +13,7 @@ import sys
 from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError
+from ..server.executed import wait_executed
 from ..server.locks import Locks
 from ..server.option_files import parse_option_file
 from ..server.pool import Pool
@@ -57,7 +58,9 @@ def _restart_applier(pool: Pool, cluster: str) -> None:
     threads = repoint.read_threads(session, within=_WITHIN)
     if (threads.receiver, threads.applier) != (ON, ON):
         return
-    if not session.one("SHOW REPLICA STATUS FOR CHANNEL ''", within=_WITHIN)["SQL_Delay"]:
+    delayed = session.one("SHOW REPLICA STATUS FOR CHANNEL ''", within=_WITHIN)["SQL_Delay"]
+    behind = not delayed and not wait_executed(session, str(threads.retrieved), timeout=2, statement=_WITHIN)
+    if behind and repoint.read_threads(session, within=_WITHIN).executed == threads.executed:
         # Sit out a long statement first: a failover would have to wait for the lock.
         repoint.wait_executed(session, threads.retrieved, within=_WITHIN, stall=_STALLED_AFTER)
     # Otherwise a failover could change the source while both threads are off, which deletes the relay logs.

@@ -260,7 +260,7 @@ def bare(name: str) -> str:
 
 
 ONLY_A_DEFAULT = {
-    "innodb_io_capacity": "it depends on the disks",
+    "innodb_io_capacity": "2000",
     "binlog_transaction_compression": "ON",
     "binlog_transaction_dependency_tracking": "WRITESET",
 }
@@ -488,3 +488,18 @@ def test_no_restart_is_left_to_a_handler() -> None:
 def test_invalid_or_shared_server_id_is_refused(given: dict[str, int], refused: bool) -> None:
     (when,) = (sink for sink in sinks("server") if sink.where.endswith("invalid or not unique: when"))
     assert render_sink("server", when, given) is refused
+
+
+@pytest.mark.parametrize(
+    ("rotational", "other_files", "own", "sets"),
+    [
+        ("0", "--loose_innodb_io_capacity=2000", {}, True),
+        ("1", "", {}, False),
+        ("0", "--innodb-io-capacity=500", {}, False),
+        ("0", "", {"innodb_io_capacity_max": 1000}, False),
+    ],
+)
+def test_io_capacity_is_raised_only_on_ssds_without_an_explicit_value(rotational, other_files, own, sets):
+    facts = {"devices": {"sda": {"rotational": rotational}, "loop0": {"rotational": "1"}}}
+    given = {"ansible_facts": facts, "__server_print_defaults": {"stdout": other_files}, "server_settings": own}
+    assert environment().from_string(variables()["__server_sets_io_capacity"]).render(given) == str(sets)
