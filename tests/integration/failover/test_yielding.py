@@ -10,8 +10,14 @@ import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts, Replica
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import (
+    ExecutionOptions,
+    StepExecutor,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import CloneLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from waiting import eventually
 
@@ -61,6 +67,27 @@ def test_member_operation_yields_in_the_middle_of_a_statement(lossless, monkeypa
     )
     operation = in_background(lambda: cluster.maintain("take_out", "s3"))
     eventually(lambda: runs(s3, "DO SLEEP"))
+    with dead(s1, how):
+        report = failover(mode="emergency")
+    assert report.get("zero_loss") == "proven", report
+    assert operation.exception(timeout=30).code == "primary_lost"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("how", ["kill", "pause"])
+def test_start_of_a_clone_yields(lossless, monkeypatch, how):
+    cluster, failover = lossless(4)
+    s1, s4, members = cluster.servers[0], cluster.servers[3], cluster.members()
+    cluster.maintain("take_out", "s4")
+    s4.create()
+    s4.wait()
+    monkeypatch.setattr(
+        seed._Seeding, "_start", lambda self, *_plan: self._pool.session("s4").query("DO SLEEP(600)", within=600)
+    )
+    options = ExecutionOptions(scratch.REPLICATION_PASSWORD, CloneLogin(scratch.CLONE, scratch.CLONE_PASSWORD, ""))
+    arguments = (members, cluster.login, seed.Request("s4"), DesiredState(members), options)
+    operation = in_background(lambda: seed.seed(*arguments, cluster="scratch"))
+    eventually(lambda: operation.result() if operation.done() else runs(s4, "DO SLEEP"))
     with dead(s1, how):
         report = failover(mode="emergency")
     assert report.get("zero_loss") == "proven", report
