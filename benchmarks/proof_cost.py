@@ -12,13 +12,16 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.config import PATH as KEEPER_CONFIG
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import PATH as MANAGER_CONFIG
+
 from benchmarks.clients import Clients
 from benchmarks.figures import HIGHER, Series
 from benchmarks.interleave import alternating
 from benchmarks.manager_failover import KINDS, Outages
 from benchmarks.price_of_safety import QUICK_SECONDS, SECONDS, bench_table
 from benchmarks.result import Result
-from harness import keeper, manager, released
+from harness import configuration, keeper, manager, released
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.progress import log_progress
@@ -29,6 +32,7 @@ FAILOVER_TARGET, RATE_TARGET = 1.05, 0.97
 CLIENTS = 8
 WRITER = {"connections": 1, "fresh_connections": 1, "pause_ms": 30}
 """Few clients during the failover: on shared cores, their reconnects would hide a difference of 5 %."""
+_NEWER_KEYS = dict.fromkeys(("max_failover_lag", "switchover_timeout"))
 _LIBRARY = Path("/usr/lib/lossless-mysql-ha-baseline")
 
 
@@ -54,7 +58,12 @@ def _baseline_installed(cluster: Cluster) -> Iterator[None]:
     try:
         for host in _units(cluster):
             cluster.hosts.container(host).put_archive(str(_LIBRARY.parent), archive)
-        yield
+        servers = [member.name for member in cluster.access.members]
+        with (
+            configuration.changed(cluster.hosts, servers, KEEPER_CONFIG, _NEWER_KEYS),
+            configuration.changed(cluster.hosts, [manager.CONTROL_HOST], MANAGER_CONFIG, _NEWER_KEYS),
+        ):
+            yield
     finally:
         _use(cluster, CURRENT)
         for host in _units(cluster):

@@ -12,7 +12,10 @@ _EDIT = """import json, pathlib, shutil, sys
 path, deployed = pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[1] + ".deployed")
 if not deployed.exists():
     shutil.copy2(path, deployed)
-path.write_text(json.dumps({**json.loads(deployed.read_text()), **json.loads(sys.argv[2])}))
+values = json.loads(sys.argv[2])
+def kept(entries):
+    return {key: value for key, value in entries.items() if values.get(key, "") is not None}
+path.write_text(json.dumps({**json.loads(deployed.read_text(), object_hook=kept), **kept(values)}))
 """
 
 
@@ -20,7 +23,7 @@ path.write_text(json.dumps({**json.loads(deployed.read_text()), **json.loads(sys
 def changed(
     hosts: Hosts, names: Sequence[str], path: str, values: Mapping[str, object], unit: str = ""
 ) -> Iterator[None]:
-    """Set these keys during the block. ``unit`` is restarted after each change."""
+    """Set these keys during the block; None removes a key at every depth. ``unit`` is restarted after each change."""
 
     def on_each(*command: str) -> None:
         for name in names:
@@ -32,4 +35,5 @@ def changed(
     try:
         yield
     finally:
-        on_each("mv", f"{path}.deployed", path)
+        # In place, which keeps the owner.
+        on_each("sh", "-c", 'cat "$0.deployed" >"$0" && rm "$0.deployed"', path)
