@@ -50,7 +50,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 
 # These convert the lab to an InnoDB Cluster and do not convert it back.
-GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_month multi_primary_conflict router_restart
+GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_overload cluster_month multi_primary_conflict router_restart
 WITNESS_DRILLS := witness_only_has_it witness_lost witness_disk_full witness_torn
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
 OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)

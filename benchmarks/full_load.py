@@ -96,8 +96,8 @@ class Measurements:
         sysbench.wait_applied(self._access, primary)
         prefix = self._hosts.network_of(APPLICATION_HOST)
         with (
-            Writer(self._access, prefix=prefix, load=PROBE, endpoint=subject.endpoint) as writer,
             self._load.running(subject.endpoint, workload) if workload else contextlib.nullcontext(),
+            Writer(self._access, prefix=prefix, load=PROBE, endpoint=subject.endpoint) as writer,
         ):
             writer.wait(uuid, 5, WITHIN + seconds, after=time.time() + seconds * self._scale)
             yield writer, primary, uuid

@@ -31,6 +31,7 @@ WORKLOADS: Mapping[str, tuple[str, int]] = {
     "hot_rows": ("oltp_update_non_index", 4),
 }
 """sysbench's script, and the number of rows that it needs in each table."""
+_ALL = tuple(WORKLOADS)
 
 
 @contextmanager
@@ -61,7 +62,7 @@ class FullLoad:
         where = (f"--mysql-host={endpoint.address}", f"--mysql-port={endpoint.port}", f"--mysql-db={SCHEMA}")
         return [*self.command, *where, f"--tables={_TABLES}", f"--table-size={rows}"]
 
-    def create_tables(self, endpoint: Endpoint, workloads: Iterable[str] = WORKLOADS) -> None:
+    def create_tables(self, endpoint: Endpoint, workloads: Iterable[str] = _ALL) -> None:
         rows = max(WORKLOADS[each][1] for each in workloads)
         for step in ("cleanup", "prepare"):
             line = [*self._command(endpoint, rows), "oltp_insert", step]
@@ -94,7 +95,7 @@ class FullLoad:
 
 @contextmanager
 def full_load(
-    hosts: Hosts, primary: str, endpoint: Endpoint, workloads: Iterable[str] = WORKLOADS
+    hosts: Hosts, primary: str, endpoint: Endpoint, workloads: Iterable[str] = _ALL
 ) -> Iterator[FullLoad]:
     """Create the account and new tables."""
     hosts.sql(primary, f"CREATE DATABASE IF NOT EXISTS {SCHEMA}")

@@ -12,7 +12,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 
 from drills.comeback.judge import Check
-from drills.group import cases, judge
+from drills.group import cases, judge, overload
 from drills.ledger import check_ledger
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
@@ -38,6 +38,10 @@ DRILLS: Mapping[str, tuple[str, Mapping[str, cases.Case]]] = {
     "cluster_members": (
         "A member with a slow link, a rolling restart, and a clone",
         {"slow_link": cases.slow_link, "rolling_restart": cases.rolling_restart, "cloned": cases.cloned},
+    ),
+    "cluster_overload": (
+        "Flow control bounds the secondaries' backlog at full load, and ends with the group service",
+        {"crash": overload.crash, "service_killed": overload.service_killed},
     ),
     "multi_primary_conflict": (
         "Two primaries change one row, and the balances stay correct",

@@ -77,8 +77,8 @@ def run(cluster: Cluster, drill: str, names: Sequence[str], mutant: str) -> int:
     primary, began_at = cluster.primary(), time.time()
     asked = names or list(cases)[: 1 if mutant else None]
     with (
-        sysbench.full_load(cluster.hosts, primary.name, cluster.access.write_endpoint, ("insert", "hot_rows")) as load,
         installed(cluster, MUTANTS[mutant]) if mutant else contextlib.nullcontext(),
+        sysbench.full_load(cluster.hosts, primary.name, cluster.access.write_endpoint, ("insert", "hot_rows")) as load,
     ):
         rounds = [run_case(name, functools.partial(_round, cluster, load, name, cases[name]), TITLES) for name in asked]
     about = {"scenario": drill, "description": description, "all_cases": list(cases), "mutant": mutant}

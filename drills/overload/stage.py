@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.flow_control.backlog import DEFAULT_LIMIT
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.flow_control import DELAY
@@ -14,13 +14,27 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from drills.comeback.judge import Check, check
 from drills.unattended.stage import RESTARTS
 from harness.cluster import Cluster
+from harness.errors import HarnessError
+from harness.hosts import Hosts
 from harness.manager import PROMOTED, Manager
 from harness.writer import Writer
 from lab.process import wait_until
 
-WITHIN = 240.0
+WITHIN, _OVERDUE = 240.0, 20.0
 LONGEST_OUTAGE = DEFAULT_LIMIT + 4.0
 """The backlog, and the rest of a failover on a saturated machine. The benchmark ``full_load`` has the target."""
+
+
+@contextmanager
+def slow_appliers(hosts: Hosts, names: Sequence[str], microseconds: int) -> Iterator[None]:
+    """Let these replicas take longer for each group commit, as a slow disk would."""
+    try:
+        for name in names:
+            hosts.sql(name, f"SET GLOBAL {DELAY} = {microseconds}")
+        yield
+    finally:
+        for name in names:
+            hosts.sql(name, f"SET GLOBAL {DELAY} = 0")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,23 +63,18 @@ class Stage:
     def keep_loaded(self, seconds: float) -> None:
         self.writer.wait(self.old.server_uuid, 1, seconds + 30, after=time.time() + seconds)
 
-    @contextmanager
-    def slow_appliers(self, names: Sequence[str], microseconds: int) -> Iterator[None]:
-        """Let these replicas take longer for each group commit, as a slow disk would."""
-        try:
-            for name in names:
-                self.sql(name, f"SET GLOBAL {DELAY} = {microseconds}")
-            yield
-        finally:
-            for name in names:
-                self.sql(name, f"SET GLOBAL {DELAY} = 0")
+    def slow_appliers(self, names: Sequence[str], microseconds: int) -> AbstractContextManager[None]:
+        return slow_appliers(self.cluster.hosts, names, microseconds)
 
     def crash(self) -> None:
         self.cluster.hosts.inject(self.old.name, RESTARTS)
 
     def replaced(self, longest: float = LONGEST_OUTAGE) -> list[Check]:
         """Wait for writes on another server, and judge the outage and the manager's promotion."""
-        outage = self.writer.outage(self.old.server_uuid, WITHIN)
+        try:
+            outage = self.writer.outage(self.old.server_uuid, longest + _OVERDUE)
+        except HarnessError as error:
+            return [check("outage", [str(error)], "")]
         promotions = [each for each in self.manager.since(self.known) if each["outcome"] == PROMOTED]
         proofs = [each["zero_loss"] for each in promotions]
         phases = [each for entry in promotions for each in entry["phases"] if each["duration_ms"] >= 100]
