@@ -94,9 +94,7 @@ class FullLoad:
 
 
 @contextmanager
-def full_load(
-    hosts: Hosts, primary: str, endpoint: Endpoint, workloads: Iterable[str] = _ALL
-) -> Iterator[FullLoad]:
+def full_load(hosts: Hosts, primary: str, endpoint: Endpoint, workloads: Iterable[str] = _ALL) -> Iterator[FullLoad]:
     """Create the account and new tables."""
     hosts.sql(primary, f"CREATE DATABASE IF NOT EXISTS {SCHEMA}")
     with command(hosts, primary, USER, f"ALL ON {SCHEMA}.*") as line:

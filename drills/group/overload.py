@@ -30,9 +30,9 @@ def _overloaded(cluster: InnoDBCluster) -> Iterator[tuple[str, str]]:
     with (
         slow_appliers(cluster.hosts, cluster.secondaries(), 300_000),
         sysbench.full_load(cluster.hosts, name, router, ["insert"]) as load,
+        load.running(router, "insert"),
     ):
-        with load.running(router, "insert"):
-            yield name, uuid
+        yield name, uuid
 
 
 def crash(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:

@@ -93,7 +93,7 @@ class Storage:
         del server.data.log[plan.offset :]
         return made
 
-    def compare(self, directory: str, returning: Connection, primary: Connection) -> Any:
+    def compare(self, directory: str, returning: Connection, primary: Connection, accept_overwritten: bool) -> Any:
         same = primary.call(lambda: set(returning.server.data.log) <= set(primary.server.data.log), _WITHIN)
         verdict = compare.EQUAL if same else compare.DIFFERENT
         return types.SimpleNamespace(verdict=verdict, why=f"the rows are {verdict}", for_good=False)
