@@ -14,6 +14,7 @@ minor_changes:
     ``mysql-ha switchover`` prints its progress.
   - mysql_failover - priority and city no longer favour a replica whose applier is more than 1.25 s behind another candidate's.
 bugfixes:
+  - mysql_failover - an applier that stopped during the failover, as after ``START REPLICA UNTIL``, cost the whole ``stall_timeout``.
   - manager - a replica that is 30 s behind makes the status a WARNING, which stayed OK. ``MemberBehind`` fires at that lag too, instead of 300 s.
   - manager - the outage of a switchover no longer includes its preparation, during which writes continue.
   - server role - a rewound server was never verified while the application kept updating one of the rolled-back rows.

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Callable, Optional, Protocol
+from typing import Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
@@ -31,6 +31,7 @@ class Effects(Protocol):
     def keep_locks(self) -> None: ...
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]: ...
     def applier_activity(self, name: str) -> ApplierActivity: ...
+    def start_appliers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]: ...
     def end_session(self, name: str, session: int) -> str: ...
 
 
@@ -67,6 +68,9 @@ class ApplierWait:
             stuck = pace.stuck(now)
             if stuck:
                 return stuck
+            if self.urgent and pace.last and not pace.last.threads:
+                # A consistency check or a backup tool may have stopped it, or started it with UNTIL.
+                self.effects.start_appliers([name])
             if self.urgent and pace.last and pace.last.waits and pace.stalled_for(now) >= KILL_BLOCKER_AFTER:
                 self._kill_blockers(name, pace.last, tried)
             self.effects.keep_locks()

@@ -8,6 +8,7 @@ import time
 
 import pytest
 import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import snapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts, Replica
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
@@ -16,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
     StepExecutor,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import Pool, in_background
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import CloneLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from waiting import eventually
@@ -92,6 +93,46 @@ def test_start_of_a_clone_yields(lossless, monkeypatch, how):
         report = failover(mode="emergency")
     assert report.get("zero_loss") == "proven", report
     assert operation.exception(timeout=30).code == "primary_lost"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("phase", ["_open", "_apply_until", "_verify_applier_stayed_stopped"])
+def test_failover_does_not_wait_for_a_snapshot_check(lossless, monkeypatch, phase):
+    cluster, failover = lossless(3)
+    s1, s2, _s3 = cluster.servers
+
+    def crash(*_arguments, **_options):
+        s1.sql("CREATE DATABASE last_commit")
+        s1.kill()
+        assert failover(mode="emergency", primary="s2").get("zero_loss") == "proven"
+        raise InterruptedError
+
+    monkeypatch.setattr(snapshot, phase, crash)
+    with contextlib.ExitStack() as stack:
+        reader, admin = (stack.enter_context(contextlib.closing(Pool(cluster.members(), cluster.login))) for _n in "12")
+        sessions = (reader.session("s1"), reader.session("s2"), admin.session("s1"), lambda: admin.session("s2"))
+        with pytest.raises(InterruptedError):
+            stack.enter_context(snapshot.at_one_gtid(*sessions, statement=10, catch_up=10))
+    s2.sql("DROP DATABASE last_commit")
+
+
+@pytest.mark.long
+def test_failover_restarts_an_applier_that_a_dead_check_started_with_until(lossless):
+    cluster, failover = lossless(3)
+    s1, s2, _s3 = cluster.servers
+    s1.sql("CREATE DATABASE app", "CREATE TABLE app.entry (id INT PRIMARY KEY)")
+    s2.catches_up(s1)
+    s2.sql("STOP REPLICA SQL_THREAD")
+    until = s1.sql("INSERT INTO app.entry VALUES (1)", "SELECT @@gtid_executed AS gtids")[0]["gtids"]
+    s1.sql("INSERT INTO app.entry VALUES (2)")
+    with s2.connected() as reader:
+        reader.cursor().execute("LOCK TABLES app.entry READ")
+        s2.sql(f"START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = '{until}'")
+        s1.kill()
+        running = failover.start(mode="emergency", primary="s2", stall_timeout=10)
+        eventually(lambda: runs(s2, "WAIT_FOR_EXECUTED_GTID_SET"))
+    report = failover.result(running)
+    assert (report.get("new_primary"), report.get("zero_loss")) == ("s2", "proven"), report
 
 
 @pytest.mark.long

@@ -55,6 +55,10 @@ class Server:
     def applier_activity(self, name: str) -> ApplierActivity:
         return self.does(self.now)
 
+    def start_appliers(self, names):
+        self.ends = self.now
+        return dict.fromkeys(names)
+
     def end_session(self, name: str, session: int) -> str:
         self.ended.append((self.now, session))
         return self.outcome
@@ -76,6 +80,12 @@ def test_stalled_applier_times_out_and_reports_its_position() -> None:
     server = Server(3600.0, lambda now: ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), 7))
     assert wait(server)[0] == f"no progress for 10 s: it is applying {UUID}:8 (altering table)"
     assert server.now < 12.0
+
+
+def test_stopped_applier_is_started_only_in_an_emergency() -> None:
+    urgent, planned = (Server(3600.0, lambda now: ApplierActivity(HAS, (), 0)) for _mode in range(2))
+    assert wait(urgent)[0] == "" and urgent.now <= 1.0
+    assert "no progress" in wait(planned, urgent=False)[0]
 
 
 def test_applier_error_is_reported_immediately() -> None:
