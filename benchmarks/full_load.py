@@ -73,6 +73,7 @@ class Measurements:
         self._version = cluster.primary().version
         self._samples: dict[str, list[float]] = defaultdict(list)
         self._conditions: dict[str, list[Condition]] = defaultdict(list)
+        self.failures: list[str] = []
 
     def _add(self, name: str, value: float, watch: Watch, note: str = "") -> None:
         log_progress(f"{NAME} {name}: {value:.2f} {note}")
@@ -122,7 +123,8 @@ class Measurements:
         with Watch() as watch, self._loaded(subject, workload, RATE_SECONDS) as (writer, _primary, uuid):
             entry = Manager(subject.cluster).switchover()
             if not entry.get("new_primary"):
-                raise HarnessError(f"the switchover failed: {entry.get('message') or entry}")
+                self.failures.append(f"a switchover failed with {subject.name}, {workload}: {entry.get('message')}")
+                return
             blocked = writer.outage(uuid, WITHIN)
         self._add(f"switchover_{subject.name}", entry["ended_at"] - entry["at"], watch, workload)
         self._add(f"blocked_{subject.name}", blocked, watch, workload)
@@ -184,3 +186,5 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
             _group(measure, load, runs)
         finally:
             yield from measure.results()
+    if measure.failures:
+        raise HarnessError("; ".join(measure.failures))
