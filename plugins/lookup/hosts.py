@@ -80,7 +80,7 @@ from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.inventory import inventory, names
+from ..plugin_utils.inventory import inventory, names, require_one_cluster
 from ..plugin_utils.values import not_set
 from ..plugin_utils.variables import VARIABLES, host_value, task_value
 
@@ -132,6 +132,9 @@ class LookupModule(LookupBase):
             hosts = names(manager, pattern) if configured or variables["groups"].get(pattern) else []
             if not hosts and not optional and not _only_listed():
                 raise _no_hosts_error(variable, pattern, variables["groups"])
+            # Only for a play on those hosts: a manager's tasks may list the hosts of several clusters.
+            if part == "database" and "inventory_hostname" not in variables and variables.get("hostvars"):
+                require_one_cluster(hosts, variables["hostvars"])
             found += [host for host in hosts if host not in found]
         manager.subset(limit)
         if found and not names(manager, found) and not self.get_option("skippable") and not _only_listed():

@@ -45,7 +45,7 @@ from ansible.errors import AnsibleLookupError
 from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.inventory import inventory, member, names, with_defaults, witness
+from ..plugin_utils.inventory import inventory, member, names, require_one_cluster, with_defaults, witness
 from ..plugin_utils.variables import task_value
 
 
@@ -71,4 +71,5 @@ class LookupModule(LookupBase):
                     f"No host matches {pattern!r}: put the database hosts into the group mysql, or set mysql_ha_hosts"
                     " to their group."
                 )
+            require_one_cluster(hosts, variables["hostvars"])
         return [member(host, variables["hostvars"][host]) for host in hosts]

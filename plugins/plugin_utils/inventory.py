@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from typing import Any, Iterable, Mapping
 
+from ansible.errors import AnsibleLookupError
 from ansible.inventory.manager import InventoryManager
 
 from .variables import host_value
@@ -37,6 +38,19 @@ def inventory(loader: Any, groups: Mapping[str, Iterable[str]]) -> InventoryMana
 def names(manager: InventoryManager, pattern: Any) -> list[str]:
     """Return the names of the hosts that match a pattern. An unknown group matches no host."""
     return [str(host.name) for host in manager.get_hosts(pattern=pattern)]
+
+
+def require_one_cluster(hosts: Iterable[str], hostvars: Variables) -> None:
+    """:raises AnsibleLookupError: these database hosts belong to several clusters."""
+    clusters: dict[str, list[str]] = {}
+    for host in hosts:
+        clusters.setdefault(host_value("mysql_ha_cluster", hostvars[host], host), []).append(host)
+    if len(clusters) > 1:
+        found = "; ".join(f"{name}: {', '.join(members)}" for name, members in clusters.items())
+        raise AnsibleLookupError(
+            f"The database hosts belong to several clusters ({found}), so nothing was done. Select one with both"
+            " -e mysql_ha_hosts=GROUP and -e mysql_ha_cluster=NAME, or give each its own inventory."
+        )
 
 
 def member(name: str, host_vars: Variables) -> dict[str, Any]:

@@ -45,9 +45,9 @@ PLAY = """
 """
 
 
-def play(place: Path, inventory: str, *arguments: str) -> tuple[int, str, Any]:
+def play(place: Path, inventory: str, *arguments: str, plays: str = PLAY) -> tuple[int, str, Any]:
     (place / "inventory.ini").write_text(inventory)
-    (place / "play.yml").write_text(PLAY)
+    (place / "play.yml").write_text(plays)
     done = subprocess.run(
         [str(Path(sys.executable).with_name("ansible-playbook")), "-i", "inventory.ini", "play.yml", *arguments],
         capture_output=True,
@@ -107,6 +107,17 @@ def test_invalid_inventory_fails_the_playbook(
     status, printed, found = play(tmp_path, inventory, *arguments)
     assert status != 0 and message in printed and found is None, printed
     assert "canary" not in printed
+
+
+def test_several_clusters_are_refused_until_one_is_selected(tmp_path: Path) -> None:
+    two = NAMED.replace("db1 ", "db1 mysql_ha_cluster=ledger ").replace("db2 ", "db2 mysql_ha_cluster=orders ")
+    on_servers = PLAY.replace("'control'", "'database'").replace("lookup('lossless.mysql_ha.connection')", "0")
+    for plays in (PLAY, on_servers):
+        status, printed, found = play(tmp_path, two, "--limit", "db1,ops1", plays=plays)
+        assert status != 0 and "(ledger: db1; orders: db2)" in printed and found is None, printed
+    status, printed, found = play(tmp_path, two, "-e", "mysql_ha_hosts=db2", "-e", "mysql_ha_cluster=orders")
+    assert status == 0, printed
+    assert found[1]["cluster"] == "orders" and [each["name"] for each in found[1]["members"]] == ["db2"]
 
 
 def test_member_has_the_modules_format() -> None:
