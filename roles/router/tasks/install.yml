@@ -65,5 +65,7 @@
     tasks_from: certificate
   vars:
     server_certificate_directory: "{{ __router_tls }}"
+    # Router offers this key to clients that log in with caching_sha2_password and without TLS.
+    server_certificate_rsa: true
     server_certificate_group: "{{ __router_user }}"
   when: not (ansible_check_mode and __router_files is changed)

@@ -67,6 +67,7 @@ server_archive_directory: /var/lib/lossless-mysql-ha/archive
 # --- TLS ---
 server_tls_ca_host: "{{ (__server_control_hosts + __server_host_names) | first }}"
 server_tls_ca_days: 3650
+server_tls_replace_ca: false
 server_tls_ca_subject: "/O=lossless.mysql_ha/CN={{ __server_tls_ca_name | default('') }}"
 server_tls_ca_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_tls_ca_cert') }}"
 server_tls_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_tls_cert') }}"

@@ -244,6 +244,10 @@ argument_specs:
         description:
           - The validity of the CA certificate, in days.
         type: int
+      server_tls_replace_ca:
+        description:
+          - Reissue the servers' certificates although their CA is missing on the CA host, or another one is there.
+        type: bool
       server_tls_ca_subject:
         description:
           - The subject of the CA certificate.

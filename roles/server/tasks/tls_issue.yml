@@ -7,6 +7,25 @@
   register: __server_ca_pem
   failed_when: false
 
+- name: TLS | Read the CA that has issued this server's certificate
+  lossless.mysql_ha.mysql_host_info:
+    contents: ["{{ __server_tls_directory }}/ca.pem", "{{ __server_tls_directory }}/cert.ext"]
+  register: __server_tls_issuer
+
+- name: TLS | Refuse to replace the CA by accident
+  ansible.builtin.fail:
+    msg: >-
+      The CA that issued the certificate of {{ inventory_hostname }} is not in {{ __server_ca_directory }} on
+      {{ server_tls_ca_host }}. Clients that verify certificates would reject another CA, so the certificate was left as it is.
+      Restore that directory, or set server_tls_ca_host to the host that has it. If it is lost, run site and then backup
+      with -e server_tls_replace_ca=true, and give all applications the new {{ __server_tls_directory }}/ca.pem.
+  vars:
+    __server_issuer: "{{ __server_tls_issuer.contents[__server_tls_directory ~ '/ca.pem'] }}"
+  when:
+    - server_certificate_directory is not defined and not lookup('lossless.mysql_ha.value', 'server_tls_replace_ca')
+    - __server_issuer != '' and __server_tls_issuer.contents[__server_tls_directory ~ '/cert.ext'] != ''
+    - __server_ca_pem.content is not defined or __server_ca_pem.content | b64decode | trim not in __server_issuer
+
 - name: TLS | Create the CA
   ansible.builtin.include_tasks: tls_ca.yml
   when: __server_ca_pem.content is not defined
@@ -47,7 +66,9 @@
           # The host names are in subjectAltName. The CN is only informational, and limited to 64 characters.
           - "/CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
   vars:
-    __server_tls_key_command: [openssl, genpkey, -algorithm, EC, -pkeyopt, "ec_paramgen_curve:P-256"]
+    __server_tls_key_command: >-
+      {{ ['openssl', 'genpkey', '-algorithm'] + (['RSA', '-pkeyopt', 'rsa_keygen_bits:2048'] if server_certificate_rsa | default(false)
+         else ['EC', '-pkeyopt', 'ec_paramgen_curve:P-256']) }}
   register: __server_tls_installed
 
 - name: TLS | Issue a new certificate
