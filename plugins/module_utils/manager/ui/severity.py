@@ -378,8 +378,9 @@ def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupSta
     steps = {
         readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it makes the primary writable after verifying"
         " that no other server was promoted.",
-        readiness.WAITING: "Bring the missing semi-sync replicas back, or free disk space on the primary. Never"
-        " disable semi-sync.",
+        readiness.WAITING: "If semi-sync replicas are missing, bring them back. Otherwise end the session that holds a"
+        " global read lock on the primary (OBJECT_TYPE COMMIT and LOCK_TYPE SHARED in"
+        " performance_schema.metadata_locks), or free disk space there. Never disable semi-sync.",
         readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site now, then find out who changed semi-sync.",
     }
     if found.get("unreachable"):
