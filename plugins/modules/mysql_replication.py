@@ -211,7 +211,7 @@ code:
   description: On failure, a stable identifier of the first reason.
   returned: failure
   type: str
-  sample: tables_without_primary_key
+  sample: tables_not_innodb
 evidence:
   description: The facts behind the failure. For a refusal, C(reasons) lists all reasons.
   returned: failure

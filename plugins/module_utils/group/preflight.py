@@ -229,9 +229,9 @@ def check_tables(tables: Tables, mode: str) -> Iterator[Reason]:
 
 def check_tables_for_semi_sync(tables: Tables) -> Iterator[Reason]:
     """Yield the tables that semi-sync would refuse after a dissolution, when no server is writable to fix them."""
-    if names := tables.unfit_for_semi_sync:
-        message = f"semi-sync requires InnoDB and a primary key (a unique key is not enough): {listed(names)}"
-        yield Reason("tables_without_primary_key", message, {"tables": list(names)}, "Change them first.")
+    if names := tables.not_innodb:
+        message = f"semi-sync requires InnoDB: {listed(names)}"
+        yield Reason("tables_not_innodb", message, {"tables": list(names)}, "Convert them first.")
 
 
 def _tables(code: str, what: str, names: Sequence[str], next_step: str) -> Reason:

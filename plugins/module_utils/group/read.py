@@ -174,7 +174,6 @@ def with_tables(session: Session, known: Node) -> Node:
         not_innodb=tuple(sorted(name for name, engine in engines.items() if engine != "InnoDB")),
         cascading=names(_CASCADING),
         auto_increment_keys=names(_AUTO_INCREMENT),
-        unfit_for_semi_sync=tuple(sorted(set(engines) - fit)),
     )
     return dataclasses.replace(known, tables=tables)
 

@@ -79,7 +79,6 @@ class Tables:
     not_innodb: tuple[str, ...] = ()
     cascading: tuple[str, ...] = ()
     auto_increment_keys: tuple[str, ...] = ()
-    unfit_for_semi_sync: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)

@@ -19,7 +19,8 @@ from .situation import ServerFacts
 
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
-_TABLES = f"""SELECT t.TABLE_SCHEMA AS s, t.TABLE_NAME AS t, t.ENGINE AS engine, c.CONSTRAINT_NAME IS NULL AS keyless
+_TABLES = f"""SELECT t.TABLE_SCHEMA AS s, t.TABLE_NAME AS t, t.ENGINE AS engine, c.CONSTRAINT_NAME IS NULL AS keyless,
+        IF(t.ENGINE = 'InnoDB', t.TABLE_ROWS, 0) AS n
     FROM information_schema.TABLES t LEFT JOIN information_schema.TABLE_CONSTRAINTS c
         ON c.TABLE_SCHEMA = t.TABLE_SCHEMA AND c.TABLE_NAME = t.TABLE_NAME AND c.CONSTRAINT_TYPE = 'PRIMARY KEY'
     WHERE t.TABLE_TYPE = 'BASE TABLE' AND t.TABLE_SCHEMA NOT IN {_SYSTEM} AND t.TABLE_SCHEMA <> '{SCHEMA}'
@@ -74,6 +75,8 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
             another_password=witness.execute(session, witness.STATUS, within=within, **options)["another_password"]
         )
     deadline = Deadline(within)
+    if tables:
+        session.execute("SET SESSION information_schema_stats_expiry = 0", within=deadline.left)
     unfit = session.query(_TABLES, within=deadline.left) if tables else ()
     counts = session.one(_COUNTS, within=deadline.left)
     accounts = session.query(_ACCOUNTS, (prefix, prefix), within=deadline.left)
@@ -81,7 +84,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
     clone = read_progress(session, within=deadline.left)
     cloning = clone.source if clone.source != LOCAL and is_alive(session, clone, within=deadline.left) else ""
     return ServerFacts(
-        without_primary_key=tuple(f"{row['s']}.{row['t']}" for row in unfit if row["keyless"]),
+        without_primary_key={f"{row['s']}.{row['t']}": int(row["n"] or 0) for row in unfit if row["keyless"]},
         not_innodb=tuple(f"{row['s']}.{row['t']} ({row['engine']})" for row in unfit if row["engine"] != "InnoDB"),
         user_tables=int(counts["user_tables"]),
         own_schema=int(counts["own_tables"]) == len(TABLES),

@@ -36,6 +36,7 @@ from ..topology.durability import availability_risks, format_acknowledgement
 from . import refusals, steps, witness_plan
 from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
 from .steps import Step
+from .tables import check_engines, table_warnings
 
 LAG_ALLOWED = 100
 """Replication lag in transactions. A semi-sync replica that lacks more would delay commits while it catches up."""
@@ -445,6 +446,8 @@ class Planner:
             if not wipes and not self.primary.purged:
                 return self._replay(state)
             return Refusal((donor,))
+        if engines := tuple(check_engines(facts(self.primary.name))):
+            return Refusal(engines)
         member = self.desired.member(donor.name)
         if member is None:
             raise defect("an unknown member")
@@ -799,6 +802,7 @@ class Planner:
             yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, but is configured not to be promoted. Switch over, then run again"
+        yield from table_warnings(self.situation.facts_of(self.primary.name))
         yield from witness_plan.warnings(self.served, self.primary, can_begin=self._base() is not None)
         for state in self.served:
             if self._has_manual_delay(state):

@@ -20,9 +20,7 @@ from ..topology.unreplicated import LOAD_THE_DUMP
 from ..topology.withdrawal import check_given_up
 from . import witness_plan
 from .situation import DesiredState, Primary, Situation, account_of
-
-LISTED = 50
-"""The maximum number of tables that a reason names. The rest are counted."""
+from .tables import check_engines
 
 LONGEST_DELAY = 2**31 - 1
 """The maximum of SOURCE_DELAY, in seconds."""
@@ -338,24 +336,8 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
 
 def _data(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     facts = situation.facts_of(primary.name)
-    for code, tables, message, fix in (
-        (
-            "tables_without_primary_key",
-            facts.without_primary_key,
-            "tables without a primary key",
-            "Add a primary key to each. Without one, replicas scan the table for every row, and rows cannot be"
-            " compared.",
-        ),
-        (
-            "tables_not_innodb",
-            facts.not_innodb,
-            "tables that are not InnoDB",
-            "Convert them (ALTER TABLE ... ENGINE=InnoDB). Other engines do not take part in two-phase commit.",
-        ),
-    ):
-        if tables:
-            shown = ", ".join(tables[:LISTED]) + (f" and {len(tables) - LISTED} more" if len(tables) > LISTED else "")
-            yield _reason(code, f"{message}: {shown}", fix, tables=list(tables), count=len(tables))
+    if situation.term is None or desired.expendable:
+        yield from check_engines(facts)
     lacking = sorted(
         account_of(desired, s)
         for s in (situation.state(m.name) for m in desired.members)

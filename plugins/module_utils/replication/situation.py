@@ -55,7 +55,7 @@ class DesiredState:
 class ServerFacts:
     """The facts that are read from a server in addition to its state.
 
-    * ``without_primary_key``, ``not_innodb``: tables, as ``schema.table``.
+    * ``not_innodb``: tables, as ``schema.table``. ``without_primary_key``: likewise, with the estimated row count.
     * ``user_tables``: the number of application tables.
     * ``own_schema``: the tables of ``lossless_ha`` exist. ``schema_outdated``: they are of an earlier release.
     * ``replication_accounts``: the accounts with the replication prefix, and whether each is locked.
@@ -73,7 +73,7 @@ class ServerFacts:
     * ``withdrawals``: the withdrawn proofs.
     """
 
-    without_primary_key: tuple[str, ...] = ()
+    without_primary_key: Mapping[str, int] = dataclasses.field(default_factory=dict)
     not_innodb: tuple[str, ...] = ()
     user_tables: int = 0
     own_schema: bool = False

@@ -363,8 +363,9 @@ def test_dissolved_cluster_returns_to_semi_sync_with_its_last_primary(scenario):
     row = scenario.write(s2)
     scenario.servers[0].sql("SET PERSIST super_read_only = ON")
     s2.sql("CREATE TABLE IF NOT EXISTS bank.keyed (a INT NOT NULL UNIQUE)")
-    assert scenario.refused(ABSENT) == {"tables_without_primary_key"}
-    s2.sql("ALTER TABLE bank.keyed ADD PRIMARY KEY (a)")
+    s2.sql("CREATE TABLE bank.old (a INT PRIMARY KEY) ENGINE=MyISAM")
+    assert scenario.refused(ABSENT) == {"tables_not_innodb"}
+    s2.sql("DROP TABLE bank.old")
     scenario.converge(ABSENT)
     assert not scenario.converge(ABSENT).plan
     scenario.semi_sync.converge()

@@ -451,18 +451,35 @@ def test_all_reasons_are_listed_at_once(fresh: Any) -> None:
     untouched = snapshot_servers(cluster.servers)
     reasons = refusal(lambda: cluster.converge(survive=("city",)))
     assert set(reasons) == {
-        "tables_without_primary_key",
         "tables_not_innodb",
         "replication_filters",
         "settings_drift",
         "disaster_level_not_survived",
     }
-    assert reasons["tables_without_primary_key"]["evidence"]["tables"] == ["app.no_key"]
     assert reasons["tables_not_innodb"]["evidence"]["tables"] == ["app.old (MyISAM)"]
     level = reasons["disaster_level_not_survived"]["evidence"]
     assert (level["k_required"], level["possible"]) == (3, False)
     assert reasons["settings_drift"]["evidence"]["drift"][0]["name"] == "sync_binlog"
     assert snapshot_servers(cluster.servers) == untouched
+
+
+def test_application_tables_prevent_no_repair_but_a_clone_that_loses_rows(fresh: Any) -> None:
+    cluster = fresh(4)
+    s1, s2, s3, _s4 = cluster.servers
+    cluster.converge([s1, s2, s3])
+    s1.sql(
+        "CREATE DATABASE app",
+        "CREATE TABLE app.small (v INT)",
+        "CREATE TABLE app.large (v INT)",
+        "CREATE TABLE app.old (id INT PRIMARY KEY) ENGINE=MyISAM",
+        "INSERT INTO app.small WITH RECURSIVE n (v) AS (SELECT 1 UNION SELECT v + 1 FROM n WHERE v < 150) TABLE n",
+        "INSERT INTO app.large SELECT a.v FROM app.small a, app.small b",
+        "SET GLOBAL super_read_only = ON",
+    )
+    warnings = " ".join(cluster.converge([s1, s2, s3]).warnings)
+    assert_lossless(s1, [s2, s3])
+    assert "app.large" in warnings and "app.old" in warnings and "app.small" not in warnings
+    assert set(refusal(cluster.converge)) == {"tables_not_innodb"}
 
 
 def test_duplicate_identities_are_refused(fresh: Any) -> None:

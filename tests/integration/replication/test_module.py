@@ -39,10 +39,12 @@ def test_check_mode_plans_diff_shows_and_the_second_run_changes_nothing(fresh: A
 
 def test_a_refusal_fails_with_every_reason(fresh: Any) -> None:
     cluster = fresh(3)
-    cluster.servers[0].sql("SET GLOBAL super_read_only = OFF", "CREATE DATABASE app", "CREATE TABLE app.no_key (v INT)")
+    cluster.servers[0].sql(
+        "SET GLOBAL super_read_only = OFF", "CREATE DATABASE app", "CREATE TABLE app.old (v INT) ENGINE=MyISAM"
+    )
     result, printed = run(cluster, fails=True, survive=["host", "city"])
     codes = [reason["code"] for reason in result["evidence"]["reasons"]]
-    assert set(codes) == {"disaster_level_not_survived", "tables_without_primary_key"}, result["msg"]
+    assert set(codes) == {"disaster_level_not_survived", "tables_not_innodb"}, result["msg"]
     assert result["code"] in codes
-    assert "app.no_key" in result["msg"]
+    assert "app.old" in result["msg"]
     assert "canary" not in printed
