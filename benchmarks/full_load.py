@@ -123,7 +123,7 @@ class Measurements:
         with Watch() as watch, self._loaded(subject, workload, RATE_SECONDS) as (writer, _primary, uuid):
             entry = Manager(subject.cluster).switchover()
             if not entry.get("new_primary"):
-                self.failures.append(f"a switchover failed with {subject.name}, {workload}: {entry.get('message')}")
+                self.failures.append(f"a switchover failed with {subject.name}, {workload}: {entry.get('refusal')}")
                 return
             blocked = writer.outage(uuid, WITHIN)
         self._add(f"switchover_{subject.name}", entry["ended_at"] - entry["at"], watch, workload)

@@ -14,6 +14,9 @@ minor_changes:
     ``mysql-ha switchover`` prints its progress.
   - mysql_failover - priority and city no longer favour a replica whose applier is more than 1.25 s behind another candidate's.
 bugfixes:
+  - mysql_failover - the outage grew with the new primary's current binlog file, by several seconds for 1 GiB. A promotion now rotates
+    it, and the role ``server`` sets ``max_binlog_size`` to 128 MiB, without a restart, unless you have set it.
+  - mysql_failover - a switchover failed with ``writes_not_blocked`` when transactions of several statements competed for a row.
   - mysql_failover - an applier that stopped during the failover, as after ``START REPLICA UNTIL``, cost the whole ``stall_timeout``.
   - manager - a replica that is 30 s behind makes the status a WARNING, which stayed OK. ``MemberBehind`` fires at that lag too, instead of 300 s.
   - manager - the outage of a switchover no longer includes its preparation, during which writes continue.

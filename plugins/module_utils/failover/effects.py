@@ -17,7 +17,7 @@ from typing import Any, Callable, Collection, Optional, Sequence
 from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..replication import receivers, repoint, semi_sync
-from ..server import applier, client_sessions, scheduled_events, schema, xa
+from ..server import applier, client_sessions, read_only_deadlock, scheduled_events, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
@@ -256,6 +256,15 @@ class LiveEffects:
         return client_sessions.end(self._session(name), session, within=self._deadline)
 
     # --- re-pointing -------------------------------------------------------------------------------------------------
+    def rotate_binlog(self, name: str) -> None:
+        """Start a new binlog file on a future source, which otherwise reads the whole current one for each replica."""
+        session = self._session(name)
+        try:
+            session.execute("FLUSH BINARY LOGS", within=WORK_SECONDS)
+        except StatementFailed:
+            if not session.usable:  # a mere refusal only costs time
+                raise
+
     def repoint_replicas(
         self,
         states: Sequence[ServerState],
@@ -507,7 +516,7 @@ class LiveEffects:
 
         :raises HaError: ``writes_not_blocked``, after an attempt to clear both read-only flags again.
         """
-        session = self._session(name)
+        session, connect = self._session(name), functools.partial(self._extra_session, name)
         session.execute("SET SESSION lock_wait_timeout = %s", (max(int(budget + 0.999), 1),), within=self._deadline)
         try:
             budgets.execute(
@@ -515,7 +524,8 @@ class LiveEffects:
                 "SET GLOBAL super_read_only = ON",
                 budget=budget,
                 within=self._deadline,
-                connect=functools.partial(self._extra_session, name),
+                connect=connect,
+                meanwhile=functools.partial(read_only_deadlock.resolve, connect, within=self._deadline),
             )
         except StatementFailed as error:
             if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):

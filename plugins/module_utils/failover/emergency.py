@@ -300,6 +300,8 @@ def finish_promotion(
         return (received - elected.received - state.received).of([start.old_primary_uuid])
 
     with run.phase("acknowledgers"):
+        if not state.semi_sync.source_enabled:  # a commit that waits for its acknowledgement would block it
+            run.effects.rotate_binlog(elected.name)
         attached = run.effects.repoint_replicas(followers, target, acknowledge=True, errant=errant) if followers else {}
         for name, error in attached.items():
             if error:

@@ -56,6 +56,8 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
             # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
             _tell_flow_control(run, start, target.server_uuid)
             _catch_up(run, start, run.request.switchover_timeout)
+            run.effects.rotate_binlog(start.target)
+            _wait_for_receivers(run, start, ahead)
             moved = ahead
             _repoint_all(run, [states[n] for n in ahead], run.member(start.target))
             # A receiver that connected later would extend the time for which writes are blocked.
@@ -157,6 +159,17 @@ def _catch_up(run: Run, start: Start, timeout: float) -> None:
             return
         if took <= budget:
             good_enough_at = min(good_enough_at, began + SETTLE_SECONDS)
+        run.effects.keep_locks()
+
+
+def _wait_for_receivers(run: Run, start: Start, names: Sequence[str]) -> None:
+    """Give k replicas a moment to receive what the primary has. The target's first commit will wait for them."""
+    gtids, until = _executed(run, start), run.effects.clock() + SETTLE_SECONDS
+    while len(names) >= start.term.k and run.effects.clock() < until:
+        if sum(gtids <= state.received for state in run.effects.observe(names).states.values()) >= start.term.k:
+            return
+        run.effects.wait(_RECHECK_SECONDS)
+        _executed(run, start)  # yield if the primary has died
         run.effects.keep_locks()
 
 

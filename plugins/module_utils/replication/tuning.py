@@ -22,7 +22,7 @@ from ..server.state import ON, Member
 from . import repoint
 
 WORKERS = "replica_parallel_workers"
-ONLINE = (WORKERS, "innodb_io_capacity_max", "innodb_io_capacity")
+ONLINE = (WORKERS, "innodb_io_capacity_max", "innodb_io_capacity", "max_binlog_size")
 LOCAL = "this server"
 _WITHIN, _STALLED_AFTER = 30.0, 60.0
 _PERSISTED = "SELECT LOWER(VARIABLE_NAME) AS name FROM performance_schema.persisted_variables"

@@ -14,9 +14,11 @@ Therefore:
 
 from __future__ import annotations
 
+import functools
 import threading
-from typing import Callable
+from typing import Callable, Optional
 
+from .pool import in_background
 from .session import Session, StatementFailed
 
 INTERRUPTED = 1317
@@ -43,13 +45,13 @@ class _Watchdog:
         self._killer = killer
         self._within = within
         self._mutex = threading.Lock()
-        self._ended = threading.Event()
+        self.ended = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="budget", daemon=True)
         self._thread.start()
 
     def _watch(self) -> None:
         pause = self._budget
-        while not self._ended.wait(pause):
+        while not self.ended.wait(pause):
             if not self._interrupt():
                 return
             pause = AGAIN_EVERY
@@ -57,7 +59,7 @@ class _Watchdog:
     def _interrupt(self) -> bool:
         """Send one kill. Return False if no further kill should be sent."""
         with self._mutex:
-            if self._ended.is_set():
+            if self.ended.is_set():
                 return False
             self.sent = True
             try:
@@ -71,16 +73,25 @@ class _Watchdog:
     def end(self) -> None:
         """Record the end of the statement, and wait until any kill in flight has completed or timed out."""
         with self._mutex:
-            self._ended.set()
+            self.ended.set()
         self._thread.join()
 
 
-def execute(session: Session, sql: str, *, budget: float, within: float, connect: Callable[[], Session]) -> None:
+def execute(
+    session: Session,
+    sql: str,
+    *,
+    budget: float,
+    within: float,
+    connect: Callable[[], Session],
+    meanwhile: Optional[Callable[[threading.Event], None]] = None,
+) -> None:
     """Execute a statement for at most ``budget`` seconds, discarding its rows.
 
     :param within: timeout in seconds for each other step: the kill, and the end of the statement after the kill.
     :param connect: opens a second connection to the same server, for the kill. It is opened before the statement is
         sent, because the time limit cannot be enforced without it.
+    :param meanwhile: runs in the background, with an event that marks the end. Its failure is ignored.
     :raises ConnectFailed: from ``connect``; the statement was not sent.
     :raises StatementFailed: like ``Session.query``, with ``errno`` ``INTERRUPTED`` if the time limit expired. A
         statement that completes just as the limit expires counts as successful.
@@ -90,6 +101,8 @@ def execute(session: Session, sql: str, *, budget: float, within: float, connect
         thread = session.thread_id
         watch = _Watchdog(thread, budget, killer, within)
         try:
+            if meanwhile:
+                in_background(functools.partial(meanwhile, watch.ended))
             session.execute(sql, within=budget + within)
         finally:
             watch.end()

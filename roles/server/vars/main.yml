@@ -15,6 +15,9 @@ __server_sets_io_capacity: >-
      | selectattr('value.rotational', 'eq', '1') | list | length == 0
      and __server_print_defaults.stdout is not search('(?m)^--innodb[-_]io[-_]capacity')
      and server_settings | select('search', 'innodb[-_]io[-_]capacity') | list | length == 0 }}
+__server_sets_binlog_size: >-
+  {{ __server_print_defaults.stdout is not search('(?m)^--max[-_]binlog[-_]size')
+     and server_settings | select('search', 'max[-_]binlog[-_]size') | list | length == 0 }}
 # Whether mysqld reads the collection's option file: the role includes it, or an option unique to that file is visible.
 __server_is_included: "{{ __server_include_file != '' or '--create_admin_listener_thread=' in __server_print_defaults.stdout }}"
 # A MySQL installed from a tarball locates its plugins and messages through these options in the existing option files.

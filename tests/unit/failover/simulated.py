@@ -567,6 +567,9 @@ class LiveEffects:
             raise HaError("writes_not_blocked", f"{name}: commits wait")
         server.writable = False
 
+    def rotate_binlog(self, name: str) -> None:
+        self._server(name)
+
     def tell_flow_control(self, name: str, request: str) -> None:
         self._server(name)
 

@@ -48,6 +48,7 @@ VALUES: dict[str, Any] = {
     "__server_tls_directory": "/etc/lossless-mysql-ha/tls",
     "__server_has_keyring": False,
     "__server_sets_io_capacity": True,
+    "__server_sets_binlog_size": True,
 }
 
 
@@ -261,6 +262,7 @@ def bare(name: str) -> str:
 
 ONLY_A_DEFAULT = {
     "innodb_io_capacity": "2000",
+    "max_binlog_size": "134217728",
     "binlog_transaction_compression": "ON",
     "binlog_transaction_dependency_tracking": "WRITESET",
 }
@@ -503,3 +505,16 @@ def test_io_capacity_is_raised_only_on_ssds_without_an_explicit_value(rotational
     facts = {"devices": {"sda": {"rotational": rotational}, "loop0": {"rotational": "1"}}}
     given = {"ansible_facts": facts, "__server_print_defaults": {"stdout": other_files}, "server_settings": own}
     assert environment().from_string(variables()["__server_sets_io_capacity"]).render(given) == str(sets)
+
+
+@pytest.mark.parametrize(
+    ("other_files", "own", "sets"),
+    [
+        ("--loose_max_binlog_size=1", {}, True),
+        ("--max_binlog_size=100M", {}, False),
+        ("", {"max-binlog-size": "1G"}, False),
+    ],
+)
+def test_explicit_binlog_size_wins(other_files, own, sets):
+    given = {"__server_print_defaults": {"stdout": other_files}, "server_settings": own}
+    assert environment().from_string(variables()["__server_sets_binlog_size"]).render(given) == str(sets)

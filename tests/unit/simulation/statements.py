@@ -69,8 +69,8 @@ def _error(session: Connection, errno: int, message: str) -> StatementFailed:
 
 
 # --- advisory locks ---------------------------------------------------------------------------------------------------
-@_statement(r"^DO GET_LOCK")
-def _ask_for_flow_control(session: Connection, sql: str, values: Values) -> Rows:
+@_statement(r"^DO GET_LOCK|^FLUSH BINARY LOGS")
+def _affects_only_speed(session: Connection, sql: str, values: Values) -> Rows:
     return []
 
 

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a promotion meets only on servers that are busy, or have been."""
+
+from __future__ import annotations
+
+import pymysql
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
+from waiting import eventually
+
+UPDATE = "UPDATE app.account SET balance = balance + 1"
+
+
+def test_switchover_resolves_the_deadlock_of_a_row_lock_with_read_only(lossless):
+    cluster, failover = lossless(3)
+    s1, s2, _s3 = cluster.servers
+    s1.sql("CREATE DATABASE app", "CREATE TABLE app.account (id INT PRIMARY KEY, balance INT)")
+    s1.sql("INSERT INTO app.account VALUES (1, 0)")
+    s1.sql("CREATE USER teller IDENTIFIED BY 'Teller-1'", "GRANT ALL ON app.* TO teller")
+    with s1.connected() as holder, s1.connected("teller", "Teller-1", 3306) as waiter:
+        holder.begin()
+        holder.cursor().execute(UPDATE)
+        waiting = in_background(lambda: waiter.cursor().execute(UPDATE))
+        eventually(lambda: s1.sql("SELECT 1 FROM performance_schema.data_lock_waits"))
+        switchover = failover.start(mode="planned", primary="s2", block_budget=20)
+        eventually(lambda: any(row["State"] == "Waiting for global read lock" for row in s1.sql("SHOW PROCESSLIST")))
+        second_write = in_background(lambda: (holder.cursor().execute(UPDATE), holder.commit()))
+        report = failover.result(switchover)
+        assert report.get("new_primary") == "s2", report
+        assert isinstance(waiting.exception(timeout=30), pymysql.OperationalError)
+        assert second_write.exception(timeout=30).args[0] == 1290
+    assert [each.value("(SELECT balance FROM app.account)") for each in (s1, s2)] == [0, 0]
+
+
+def test_replicas_need_not_search_the_old_binlog_of_a_new_primary(lossless):
+    cluster, failover = lossless(3)
+    s1, s2, s3 = cluster.servers
+    for mode, old, new in (("planned", s1, s2), ("emergency", s2, s3)):
+        old.sql(f"CREATE DATABASE {mode}")
+        searched = new.sql("SHOW BINARY LOGS")[-1]["Log_name"]
+        bytes_read = (
+            "(SELECT SUM(SUM_NUMBER_OF_BYTES_READ) FROM performance_schema.file_summary_by_instance"
+            f" WHERE LOCATE('/{searched}', FILE_NAME))"
+        )
+        old.sql(f"CREATE TABLE {mode}.filler (id SERIAL PRIMARY KEY, noise BLOB)")
+        old.sql(f"INSERT INTO {mode}.filler (noise) VALUES " + ", ".join(["(RANDOM_BYTES(1000))"] * 2000))
+        for replica in cluster.servers:
+            replica.catches_up(old)
+        before = new.value(bytes_read)
+        if mode == "emergency":
+            old.kill()
+        report = failover(mode=mode, primary=new.name)
+        assert report.get("new_primary") == new.name, report
+        assert new.value(bytes_read) - before < 1_000_000
