@@ -25,7 +25,7 @@ _UUID = re.compile(r"[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f
 _TAG = re.compile(r"[a-z_][a-z0-9_]{0,31}")
 # Forty digits are already out of range. Without a limit, int() would raise its own error on thousands of digits.
 _INTERVAL = re.compile(r"([0-9]{1,40})(?:-([0-9]{1,40}))?")
-_LAST_NUMBER = 2**63 - 2
+LAST_NUMBER = 2**63 - 2
 
 
 def _parse_error(text: str, part: str, why: str) -> HaError:
@@ -114,7 +114,7 @@ class GtidSet:
                 if interval:
                     first = int(interval.group(1))
                     last = int(interval.group(2) or first)
-                    if not 1 <= first <= _LAST_NUMBER or last > _LAST_NUMBER:
+                    if not 1 <= first <= LAST_NUMBER or last > LAST_NUMBER:
                         raise _parse_error(text, part, "a transaction number out of range")
                     # Like the server, treat a reversed interval as empty.
                     if first <= last:

@@ -30,7 +30,7 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                       obstacles [sentence], held_by [sentence] (why it would not be automatic),
                       risks [sentence] (problems that do not block it), next_step (for the obstacles, or ""),
                       looked_at (time of the last full check, or None),
-                      expected_s (the write outage after a crash), backlog_s (the best candidate's part of that),
+                      expected_s (the write outage after a crash), backlog_s (the backlog's part of that),
                       max_lag_s (the limit for backlog_s; None if it is off), exceeded_since}
         commit_delay_s           what the primary adds to each commit, normally for flow control
         heard_by     [names] semi-sync replicas that receive from a primary that the manager cannot reach, or None

@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Collection, Mapping, NamedTuple, Optional
 
 from ..flow_control.backlog import Backlog, Position, position
-from ..gtid import GtidSet
+from ..gtid import LAST_NUMBER, GtidSet
 from .readiness import lag_of
 from .sample import Sample
 from .verdict import ClusterState, slowest_answer
@@ -18,19 +18,24 @@ _SMOOTHING = 0.2
 
 
 class Replica(NamedTuple):
-    """``position``: None if it has applied the newest heartbeat. ``candidate``: a failover could elect it."""
+    """``position``: None if it has applied the newest heartbeat. ``candidate``: a failover could elect it.
+
+    ``received``: the position of its receiver, if that is what acknowledges.
+    """
 
     position: Optional[Position]
     lag: float
     candidate: bool
+    received: Optional[Position] = None
 
 
 @dataclasses.dataclass(frozen=True)
 class Estimate:
     """``seconds``: what each replica needs to apply its backlog; its lag while it commits nothing.
 
-    ``best``: the same for the best candidate, if one answered. ``base``: the rest of a failover. ``exceeded_since``:
-    since when ``best`` is above the limit, in epoch seconds.
+    ``best``: the same for the best candidate, if one answered, plus what its replicas need to receive their backlog
+    (``unreceived``) before they can acknowledge its first commit. ``base``: the rest of a failover.
+    ``exceeded_since``: since when ``best`` is above the limit, in epoch seconds.
     """
 
     backlogs: Mapping[str, Backlog] = dataclasses.field(default_factory=dict)
@@ -38,6 +43,7 @@ class Estimate:
     best: Optional[float] = None
     base: float = SEMI_SYNC_SECONDS
     exceeded_since: Optional[float] = None
+    unreceived: Mapping[str, Backlog] = dataclasses.field(default_factory=dict)
 
     @property
     def expected(self) -> Optional[float]:
@@ -53,7 +59,15 @@ class Estimate:
         }
 
 
-def update(before: Estimate, replicas: Mapping[str, Replica], base: float, limit: float, now: float) -> Estimate:
+def update(
+    before: Estimate, replicas: Mapping[str, Replica], base: float, limit: float, now: float, spare: int = 0
+) -> Estimate:
+    """``spare``: how many semi-sync replicas a new primary would have beyond k."""
+    unreceived = {
+        name: before.unreceived.get(name, Backlog()).at(each.received)
+        for name, each in replicas.items()
+        if each.received
+    }
     backlogs = {
         name: before.backlogs.get(name, Backlog()).at(each.position) for name, each in replicas.items() if each.position
     }
@@ -62,8 +76,20 @@ def update(before: Estimate, replicas: Mapping[str, Replica], base: float, limit
     best = min((seconds[name] for name, each in replicas.items() if each.candidate), default=None)
     since = before.exceeded_since
     if best is not None:
+        slowest_first = sorted((each.seconds or 0.0 for each in unreceived.values()), reverse=True)
+        best = round(best + max(slowest_first[spare:], default=0.0), 3)
         since = (since or now) if 0 < limit < best else None
-    return Estimate(backlogs, seconds, best, base, since)
+    return Estimate(backlogs, seconds, best, base, since, unreceived)
+
+
+def receiver_position(primary: Sample, last_queued: str) -> Optional[Position]:
+    """Return how many of the primary's own transactions a receiver has. They arrive in order."""
+    origin, _colon, number = last_queued.rpartition(":")
+    if origin != primary.server_uuid:
+        return None
+    executed = GtidSet.parse(primary.executed)
+    unreceived = executed & GtidSet.parse(f"{origin}:{int(number) + 1}-{LAST_NUMBER}")
+    return Position(primary.asked_at, len(executed), len(executed) - len(unreceived))
 
 
 def of_semi_sync(
@@ -78,6 +104,8 @@ def of_semi_sync(
         if own and own.executed and entry and lag is not None:
             gtids = map(GtidSet.parse, (own.executed, own.purged, sample.applied))
             at = position(own.asked_at, *gtids) if lag else None
-            replicas[name] = Replica(at, lag, entry.promotable and name in candidates)
+            received = receiver_position(own, sample.last_queued) if lag and not entry.sidecar_port else None
+            replicas[name] = Replica(at, lag, entry.promotable and name in candidates, received)
+    spare = max(watched.term.n - 1 - watched.term.k, 0) if watched.term else 0
     base = SEMI_SYNC_SECONDS + ROUND_TRIPS * slowest_answer(watched)
-    return update(before, replicas, before.base + _SMOOTHING * (base - before.base), limit, now)
+    return update(before, replicas, before.base + _SMOOTHING * (base - before.base), limit, now, spare)

@@ -6,7 +6,13 @@ from __future__ import annotations
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.flow_control.backlog import Position
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import throttle
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.failover_time import Estimate, Replica, update
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.failover_time import (
+    Estimate,
+    Replica,
+    receiver_position,
+    update,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import metrics, severity
 
 from .ui_samples import NOW, cluster, member, status
@@ -59,3 +65,14 @@ def test_replica_two_minutes_behind_is_a_warning():
 )
 def test_throttle(replica, changes, code):
     assert throttle.check({**with_replica(**replica), **changes}, 1.0, NOW)["StatusCode"] == code
+
+
+@pytest.mark.parametrize(("receive_rate", "spare", "expected"), [(1000, 0, 0.5), (500, 0, 10.5), (500, 1, 0.5)])
+def test_estimate_includes_a_slow_receiver_that_the_new_primary_needs(receive_rate, spare, expected):
+    estimate, uuid = Estimate(), "11111111-1111-1111-1111-111111111111"
+    for at in range(1, 11):
+        primary = Sample("db1", at, at, uuid, True, executed=f"{uuid}:1-{1000 * at}:batch:1-99999")
+        slow = Replica(None, 5.0, True, receiver_position(primary, f"{uuid}:{receive_rate * at}"))
+        estimate = update(estimate, {"db2": Replica(None, 0.0, True), "db3": slow}, 0.5, 2.0, at, spare)
+    assert estimate.expected == expected
+    assert receiver_position(primary, "") is receiver_position(primary, f"{uuid}:batch:5") is None

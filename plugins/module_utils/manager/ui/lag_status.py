@@ -33,9 +33,9 @@ def reasons(cluster: Fields, now: float) -> Iterator[str]:
     failover = mapping(cluster.get("failover"))
     if is_failover_slow(cluster, now) and failover.get("backlog_s") is not None:
         yield (
-            f"The best candidate needs {format_duration(failover['backlog_s'])} to apply its backlog, and"
-            f" mysql_ha_max_failover_lag is {format_duration(failover.get('max_lag_s'))}. Look for a long statement or"
-            " a lock on the replicas, and pause batch jobs."
+            f"A failover would wait {format_duration(failover['backlog_s'])} for the replicas' backlog, and"
+            f" mysql_ha_max_failover_lag is {format_duration(failover.get('max_lag_s'))}. Look for a long statement,"
+            " a lock or a slow disk on the replicas, and pause batch jobs."
         )
     for name, member in _lagging(cluster).items():
         if member.get("applies_nothing_s") is None:

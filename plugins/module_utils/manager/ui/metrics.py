@@ -108,7 +108,7 @@ def _clusters(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
     )
     for name, about, key in (
         ("mysql_ha_cluster_expected_failover_seconds", "Write outage if the primary crashed now.", "expected_s"),
-        ("mysql_ha_cluster_failover_lag_seconds", "Time for the best candidate to apply its backlog.", "backlog_s"),
+        ("mysql_ha_cluster_failover_lag_seconds", "Time that a failover would wait for backlog.", "backlog_s"),
         ("mysql_ha_cluster_max_failover_lag_seconds", "The limit of flow control; absent if it is off.", "max_lag_s"),
     ):
         values = [(_cluster_labels(row), _number(mapping(row.cluster.get("failover")).get(key))) for row in rows]
