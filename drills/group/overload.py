@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.flow_control.plan import GROUP_DEFAULT_THRESHOLD
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.flow_control import THRESHOLD
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.flow_control import THRESHOLDS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import PREFIX
 
 from drills.comeback.judge import Check
@@ -46,7 +46,7 @@ def crash(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
 
 def service_killed(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
     def threshold() -> int:
-        return int(cluster.hosts.sql(name, f"SELECT @@GLOBAL.{PREFIX}{THRESHOLD}"))
+        return min(int(cluster.hosts.sql(name, f"SELECT @@GLOBAL.{PREFIX}{each}")) for each in THRESHOLDS)
 
     with _overloaded(cluster) as (name, _uuid):
         hint = f"see the journal of {_SERVICE} on {name}"

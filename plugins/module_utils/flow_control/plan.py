@@ -16,7 +16,7 @@ from .backlog import OVERLOAD, Backlog
 LEAST_SHARE, LEAST_SHARE_AFTER_STALL = 0.5, 0.9
 """The lowest commit rate that is aimed at, as a share of the apply rate."""
 GROUP_DEFAULT_THRESHOLD = 25_000
-"""MySQL's default for group_replication_flow_control_applier_threshold."""
+"""MySQL's default for group_replication_flow_control_applier_threshold and _certifier_threshold."""
 
 _FIRST_DELAY, _LEAST_DELAY = 0.002, 0.00002
 _RESPONSE = 0.5
@@ -95,12 +95,12 @@ def _next_delay(delay: float, backlog: Backlog, surplus: float, limit: float, le
 
 
 def group_threshold(backlogs: Mapping[str, Backlog], limit: float) -> Optional[int]:
-    """Return the applier queue at which Group Replication is to throttle; None for its default.
+    """Return the queue length at which Group Replication is to throttle; None for its default.
 
     It throttles to the slowest member's rate when any member exceeds that, so the slowest one's extra backlog is added.
     """
     name = best_candidate(backlogs)
-    if not name or not backlogs[name].seconds:
+    if not name or backlogs[name].stalled or not backlogs[name].apply_rate:
         return None
     best = backlogs[name]
     extra = max(each.transactions for each in backlogs.values()) - best.transactions

@@ -18,17 +18,19 @@ from ..server.session import Session
 from ..server.state import Member
 from .state import PREFIX, Node
 
-THRESHOLD = "flow_control_applier_threshold"
-OVERRIDE = Override(PREFIX + THRESHOLD, "/run/lossless-mysql-ha-group")
+THRESHOLDS = ("flow_control_applier_threshold", "flow_control_certifier_threshold")
+"""A backlog waits in either queue: in the certifier's if writing the relay log is the slower step."""
+_OVERRIDES = tuple(Override(PREFIX + name, "/run/lossless-mysql-ha-group") for name in THRESHOLDS)
 _POLL_EVERY = 0.5
 
 
 def configured_variables(node: Node) -> dict[str, str]:
     """Return a member's variables without a temporary threshold, which convergence would copy to the others."""
     variables, default = dict(node.variables), str(GROUP_DEFAULT_THRESHOLD)
-    persisted = node.server.settings.get(f"@persisted.{PREFIX}{THRESHOLD}", default)
-    if persisted == default and int(variables.get(THRESHOLD, default)) < GROUP_DEFAULT_THRESHOLD:
-        variables[THRESHOLD] = default
+    for name in THRESHOLDS:
+        persisted = node.server.settings.get(f"@persisted.{PREFIX}{name}", default)
+        if persisted == default and int(variables.get(name, default)) < GROUP_DEFAULT_THRESHOLD:
+            variables[name] = default
     return variables
 
 
@@ -58,7 +60,8 @@ def run(
 def set_threshold(local: Callable[[], Session], threshold: Optional[int]) -> None:
     """Replace MySQL's default, or restore it. A threshold that the operator has set stays."""
     with contextlib.suppress(HaError):
-        if threshold is None:
-            OVERRIDE.restore(local)
-        else:
-            OVERRIDE.set(local(), lambda own: threshold if own == GROUP_DEFAULT_THRESHOLD else own)
+        for override in _OVERRIDES:
+            if threshold is None:
+                override.restore(local)
+            else:
+                override.set(local(), lambda own: threshold if own == GROUP_DEFAULT_THRESHOLD else own)

@@ -143,3 +143,8 @@ def backlog(behind, rate):
 )
 def test_group_throttles_for_its_best_secondary(members, threshold):
     assert plan.group_threshold({str(n): backlog(*each) for n, each in enumerate(members)}, 2.0) == threshold
+
+
+@pytest.mark.parametrize(("pause", "threshold"), [(1, 250), (2, None)])
+def test_group_stays_throttled_through_a_short_pause_of_the_applier(pause, threshold):
+    assert plan.group_threshold({"db2": backlog(900, 500).at(Position(1 + pause, 1500, 500))}, 2.0) == threshold
