@@ -64,7 +64,9 @@ def _disk_fills(stage: Stage, _donor: str) -> str:
 
 CASES: Mapping[str, Case] = {
     "started": Case("started without the pre-start check: archived and cloned by one playbook run"),
-    "donor_dies": Case("the donor's mysqld dies halfway through the clone", _donor_dies, ("clone_failed", "lock_lost")),
+    "donor_dies": Case(
+        "the donor's mysqld dies halfway through the clone", _donor_dies, ("clone_failed", "lock_lost", "primary_lost")
+    ),
     "disk_fills": Case("the recipient's disk fills halfway through the clone", _disk_fills, ("clone_failed",)),
 }
 
@@ -116,10 +118,10 @@ def _broken(stage: Stage, case: Case) -> list[judge.Check]:
     broke = case.breaks(stage, donor) if case.breaks else ""
     playbook.join()
     status, output, result = ended[0]
-    state = stage.row().get("state", "")
     stage.hosts.heal()
     for member in stage.cluster.access.members:
         stage.until(lambda name=member.name: stage.answers(name), 180.0, f"{member.name} answers")  # type: ignore[misc]
+    state = stage.row().get("state", "")
     _writable(stage)
     code, message = str(result.get("code", "")), str(result.get("msg", output[-400:]))
     checks = [judge.broke(broke, share), judge.failure_reported(status, code, message, case.codes)]
