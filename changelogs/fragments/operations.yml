@@ -1,7 +1,7 @@
 ---
 minor_changes:
-  - mysql_replication - tables without a primary key are supported with semi-sync, with a warning from 10,000 rows. ``migrate_in`` and
-    ``dissolve_cluster`` accept them too.
+  - mysql_replication - tables without a primary key are supported with semi-sync, with a warning from 10,000 rows.
+    ``dissolve_cluster`` accepts them too.
 bugfixes:
   - mysql_replication - a table in another engine than InnoDB made ``site`` and ``rejoin`` refuse a deployed cluster, even in an outage. It
     is now a warning, and prevents only a first deployment or a clone.

@@ -50,7 +50,8 @@ def find_reasons(facts: SourceFacts, *, clones: bool, mysqld: str) -> Iterator[R
         yield _unfit(f"its binlog is filtered: {', '.join(facts.filters)}", "Remove the filters, and restart it.")
     if facts.unfit_tables:
         yield _unfit(
-            f"{len(facts.unfit_tables)} tables are not InnoDB: {', '.join(facts.unfit_tables[:_LISTED])}",
+            f"{len(facts.unfit_tables)} tables are not InnoDB or have no primary key:"
+            f" {', '.join(facts.unfit_tables[:_LISTED])}",
             "Alter them on the source.",
         )
     if state.in_group or (state.receiver is not None and state.receiver.state != "OFF") or state.other_channels:

@@ -91,8 +91,9 @@ def check_source(migration: Migration, source: Session, *, clones: bool = False)
     reasons = list(preflight.check_privileges(migration.login.user, privileges))
     if not reasons:
         read = read_facts(source, "", within=_STALL)
+        unfit = (*read.without_primary_key, *read.not_innodb)
         state = read_state(source, within=WITHIN)
-        facts = preflight.SourceFacts(state, read.clone_active, read.not_innodb, read.filters)
+        facts = preflight.SourceFacts(state, read.clone_active, unfit, read.filters)
         reasons = list(preflight.find_reasons(facts, clones=clones, mysqld=mysqld))
     if reasons:
         raise Refusal.of(reasons).as_error()
