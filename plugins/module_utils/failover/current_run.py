@@ -57,6 +57,10 @@ class Effects(Protocol):
         errant: Callable[[GtidSet], GtidSet] = ...,
     ) -> dict[str, Optional[HaError]]: ...
 
+    def fetch_backlog(
+        self, states: Sequence[ServerState], target: Member, gtids: GtidSet, errant: Callable[[GtidSet], GtidSet]
+    ) -> None: ...
+
     def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Optional[HaError]]: ...

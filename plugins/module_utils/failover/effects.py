@@ -279,6 +279,36 @@ class LiveEffects:
         """
         return self._repoint(states, target, acknowledge, self._deadline, errant)
 
+    def fetch_backlog(
+        self, states: Sequence[ServerState], target: Member, gtids: GtidSet, errant: Callable[[GtidSet], GtidSet]
+    ) -> None:
+        """Let these replicas receive the GTIDs from the target, without acknowledging and without a sync per event.
+
+        This only saves time, so a replica that fails or stalls is left to ``repoint_replicas``, which must follow.
+        """
+        lacking: dict[str, int] = {}
+
+        def defer_sync(session: Session) -> bool:
+            semi_sync.defer_relay_log_sync(session, within=self._deadline)
+            return True
+
+        def count(session: Session) -> bool:
+            threads = repoint.read_threads(session, within=self._deadline)
+            lacking[session.name] = len(gtids - threads.retrieved - threads.executed)
+            return True
+
+        def working(outcome: dict[str, Optional[HaError]]) -> list[str]:
+            return [name for name, error in outcome.items() if not error and lacking.get(name) != 0]
+
+        names = working(self.repoint_replicas(states, target, acknowledge=False, errant=errant))
+        names, patience = working(self._on_each(names, defer_sync)), Deadline(CLIENTS_SECONDS)
+        while names and not patience.over:
+            before = dict(lacking)
+            self.wait(CONNECT_POLL_EVERY)
+            names = working(self._on_each(names, count))
+            if lacking != before:
+                patience = Deadline(CLIENTS_SECONDS)
+
     def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Optional[HaError]]:

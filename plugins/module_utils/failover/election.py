@@ -32,6 +32,9 @@ CATCH_UP_LIMIT = 1000
 while it fetches them.
 """
 
+SMALL_BACKLOG = 50
+"""Transactions that a receiver syncs in about the time that it needs to reconnect."""
+
 LAG_TOLERANCE = 1.25
 """Seconds by which a server's applier may be behind another's without losing the benefit of its priority or city. That
 is two heartbeats, and not three.
@@ -139,6 +142,12 @@ def elect_new_primary(
 def _applied_until(state: ServerState, start: Start) -> float:
     """Return when the old primary wrote the last heartbeat that this server has applied."""
     return next((beat.written_at for beat in state.heartbeats if beat.server_uuid == start.old_primary_uuid), 0.0)
+
+
+def replicas_with_backlog(followers: Sequence[ServerState], wanted: GtidSet, k: int) -> list[ServerState]:
+    """Return the replicas that would delay the new primary's first commit, by syncing each event that they lack."""
+    needed = sorted(followers, key=lambda s: len(wanted - s.received))[:k]
+    return [s for s in needed if len(wanted - s.received) > SMALL_BACKLOG and not (s.witness or s.sidecar)]
 
 
 def dispensable_outlier(start: Start, servers: Sequence[ServerState], errant: Mapping[str, GtidSet]) -> Optional[str]:

@@ -302,6 +302,10 @@ def finish_promotion(
     with run.phase("acknowledgers"):
         if not state.semi_sync.source_enabled:  # a commit that waits for its acknowledgement would block it
             run.effects.rotate_binlog(elected.name)
+            wanted = elected.received.of([start.old_primary_uuid])
+            if behind := election.replicas_with_backlog(followers, wanted, row.k):
+                run.report.notes += [f"{s.name} lacked {len(wanted - s.received)} transactions" for s in behind]
+                run.effects.fetch_backlog(behind, target, wanted, errant)
         attached = run.effects.repoint_replicas(followers, target, acknowledge=True, errant=errant) if followers else {}
         for name, error in attached.items():
             if error:

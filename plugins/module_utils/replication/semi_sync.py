@@ -16,6 +16,10 @@ from ..server.session import Session, Statement, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
 POLL_EVERY = 0.05
+DEFERRED_SYNC = 9973
+"""sync_relay_log while a replica fetches a backlog. An unusual number, so that it is known to stand for 1."""
+_SYNC = "CAST(@@GLOBAL.sync_relay_log AS SIGNED)"
+"""IF() of a signed and an unsigned number is a DECIMAL, which SET refuses."""
 _STATUS = "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME = %s"
 
 
@@ -134,6 +138,15 @@ def acknowledges(session: Session, *, within: float) -> bool:
     return status(session, "rpl_semi_sync_replica_status", within=within) == "ON"
 
 
+def defer_relay_log_sync(session: Session, *, within: float) -> None:
+    """Let a receiver that does not acknowledge skip the sync of each event, until ``acknowledge_statement``."""
+    enabled = variable(session, "rpl_semi_sync_replica_enabled", within=within)
+    value = f"IF({_SYNC} = 1 AND NOT @@GLOBAL.{enabled}, {DEFERRED_SYNC}, {_SYNC})"
+    session.execute(f"SET GLOBAL sync_relay_log = {value}", within=within)
+
+
 def acknowledge_statement(session: Session, on: bool, *, within: float) -> Statement:
+    """It also undoes ``defer_relay_log_sync``, even that of a run that was killed."""
     name = variable(session, "rpl_semi_sync_replica_enabled", within=within)
-    return f"SET GLOBAL {name} = {'ON' if on else 'OFF'}", ()
+    sync = f"GLOBAL sync_relay_log = IF({_SYNC} = {DEFERRED_SYNC}, 1, {_SYNC})"
+    return f"SET {sync}, GLOBAL {name} = {'ON' if on else 'OFF'}", ()

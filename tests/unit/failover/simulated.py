@@ -570,6 +570,9 @@ class LiveEffects:
     def rotate_binlog(self, name: str) -> None:
         self._server(name)
 
+    def fetch_backlog(self, states, target, gtids, errant) -> None:
+        self.repoint_replicas(states, target, acknowledge=False, errant=errant)
+
     def tell_flow_control(self, name: str, request: str) -> None:
         self._server(name)
 

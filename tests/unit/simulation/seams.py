@@ -22,6 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import election
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     compare,
     config,
@@ -88,7 +89,14 @@ def applied(changes: Iterable[Change]) -> Iterator[None]:
 
 
 def replacements(world: World, storage: Storage, directory: str) -> list[Change]:
-    return [*_time_and_chance(world), *_network(world), *_queries(world), *_files(world, storage, directory)]
+    few_transactions = (election, "SMALL_BACKLOG", 1)
+    return [
+        few_transactions,
+        *_time_and_chance(world),
+        *_network(world),
+        *_queries(world),
+        *_files(world, storage, directory),
+    ]
 
 
 @functools.cache

@@ -14,11 +14,13 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import semi_sync
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, Rejoin, TermRow
 
 from .mysqld import Channel, Transaction, gtid_set
+from .safety import Violation
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -225,6 +227,15 @@ _OF_A_WITNESS = (_get_lock, _owns_lock, _lock_holder, _release_lock, _set_timeou
 
 
 # --- variables --------------------------------------------------------------------------------------------------------
+@_statement(r"^SET GLOBAL sync_relay_log = IF", changes=True)
+def _defer_or_restore_sync(session: Connection, sql: str, values: Values) -> None:
+    server = session.server
+    old, unless_acknowledging, new, rest = re.search(r"= (\d+)( AND NOT \S+)?, (\d+), .*?\)\)(.*)", sql).groups()
+    if server.sync_relay_log == int(old) and not (unless_acknowledging and server.replica_enabled):
+        server.sync_relay_log = int(new)
+    _set_global(session, rest, values)
+
+
 @_statement(r"^SET GLOBAL", changes=True)
 def _set_global(session: Connection, sql: str, values: Values) -> None:
     given = iter(values)
@@ -251,6 +262,8 @@ def _assign(session: Connection, name: str, value: Any) -> None:
     elif name == "rpl_semi_sync_source_wait_for_replica_count":
         server.wait_count = value
     elif name == "rpl_semi_sync_replica_enabled":
+        if value and server.sync_relay_log == semi_sync.DEFERRED_SYNC:
+            raise Violation("unsynced", f"{server.name} acknowledges without syncing its relay log")
         server.replica_enabled = value
     elif name == "sync_relay_log":
         server.sync_relay_log = value
