@@ -25,6 +25,7 @@ from drills.group import month
 from drills.group import run as group
 from drills.large import MEGABYTES
 from drills.lifecycle import run as lifecycle
+from drills.operations import run as operations
 from drills.overload import run as overload
 from drills.power import mutants as power_mutants
 from drills.power import run as power
@@ -120,6 +121,8 @@ def parser() -> argparse.ArgumentParser:
     add(forgetful.NAME, forgetful.DESCRIPTION, forgetful.CASES, forgetful.MUTANTS)
     for name, (description, overload_cases) in overload.DRILLS.items():
         add(name, description, overload_cases, overload.mutants_of(name))
+    for name, operation in operations.DRILLS.items():
+        add(name, operation.description, operation.cases, operation.mutants)
     add(month.NAME, month.DESCRIPTION, month.EVENTS, month.MUTANTS)
     for name, broken in routed.DRILLS.items():
         add(name, BY_NAME[name].description, (), broken, seed=True)
@@ -195,6 +198,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return backup.run(cluster, options.command, options.cases, options.rounds, seed, options.mutant)
         if options.command == forgetful.NAME:
             return forgetful.run(cluster, options.cases, options.mutant)
+        if options.command in operations.DRILLS:
+            return operations.run(cluster, options.command, options.cases, options.mutant)
         if options.command in overload.DRILLS:
             return overload.run(cluster, options.command, options.cases, options.mutant)
         if options.command == withdrawal.NAME:

@@ -27,11 +27,13 @@ import requests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import service
 
 from drills.comeback.judge import Check, check
+from drills.errors import DrillError
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from drills.withdrawal import incident
 from harness import access, manager, prometheus, witnesses
 from harness.cluster import Cluster
+from harness.servers import DATA
 from lab.config import CHECKOUT
 from lab.process import wait_until
 
@@ -164,6 +166,22 @@ class _Stage:
         self.fired.update(names)
 
 
+@contextlib.contextmanager
+def _running_out(cluster: Cluster, name: str) -> Iterator[None]:
+    """Let a server trust a second CA that expires tomorrow, and fill its disk to 95 %."""
+    ca, filler = "/etc/lossless-mysql-ha/tls/ca.pem", f"{DATA}/filler"
+    if not cluster.hosts.run(name, "findmnt", "-no", "SOURCE", "-T", DATA).startswith("/dev/loop"):
+        raise DrillError("this drill fills a disk, and needs LAB_DISK=loop")
+    free = int(cluster.hosts.run(name, "df", "-B1", "--output=avail", DATA).split()[-1])
+    expiring = "openssl req -x509 -newkey rsa:2048 -nodes -keyout /dev/null -days 1 -subj /CN=expiring"
+    try:
+        cluster.hosts.run(name, "sh", "-c", f"cp -p {ca} {ca}.saved && {expiring} >>{ca}")
+        cluster.hosts.run(name, "fallocate", "-l", str(free * 95 // 100), filler)
+        yield
+    finally:
+        cluster.hosts.run(name, "sh", "-c", f"rm -f {filler}; mv {ca}.saved {ca}")
+
+
 def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
     name, hosts, primary = cluster.access.cluster, cluster.hosts, cluster.primary().name
     replicas = [each.name for each in cluster.access.members if each.name != primary]
@@ -187,6 +205,8 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
             stage.post(f"clusters/{name}/{action}")
             stage.until(alert)
             stage.post(f"clusters/{name}/{undo}")
+        with _running_out(cluster, replicas[0]):
+            stage.until("CertificateExpiresSoon", "CertificateExpiresNow", "DiskSpaceLow")
         unlogged = f"SET GLOBAL gtid_purged = '+{uuid.uuid4()}:1'"
         hosts.sql(primary, unlogged)
         try:

@@ -50,6 +50,7 @@
             listed: "{{ comparison_limits.listed | default(omit) }}"
             state_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_state_directory') }}"
             report_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_report_directory') }}"
+            record: "{{ not ansible_check_mode }}"
             fail_on_difference: false
           check_mode: false
           register: mysql_ha_consistency

@@ -17,7 +17,8 @@
     - name: Require the password of the group account
       ansible.builtin.assert:
         that: >-
-          query('ansible.builtin.varnames', '^mysql_ha_group_password$') | length > 0
+          query('ansible.builtin.varnames', '^mysql_ha_(group_password|secret)$') | length > 0
+          or groups.all | map('extract', hostvars) | select('contains', 'mysql_ha_secret') | list | length > 0
           or groups.all | map('extract', hostvars) | select('contains', 'mysql_ha_group_password') | list | length > 0
         fail_msg: >-
           This playbook converts an InnoDB Cluster to semi-sync, but the inventory has no mysql_ha_group_password. If there

@@ -158,6 +158,7 @@
     - name: Enable the scheduled events
       lossless.mysql_ha.mysql_restore_member:
         state: events_enabled
+        checkpoint: "{{ restore_checkpoint }}"
       vars:
         ansible_python_interpreter: "{{ server_python }}"
       register: restore_events

@@ -68,12 +68,25 @@
     + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true, reachable=true) }}
   gather_facts: false
   become: true
+  any_errors_fatal: "{{ site_changes_ca | default(false) }}"
   pre_tasks:
     - name: Skip what check mode cannot predict
       ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
     - name: Install the CA certificate and PyMySQL
       ansible.builtin.import_tasks: tasks/prepare_clients.yml
+
+- name: Install a changed CA certificate on the backup host
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'backup', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Install the CA certificate
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.server
+        tasks_from: ca_client
+      when: not ansible_check_mode and (site_changes_ca | default(false) or server_tls_replace_ca | default(false) | bool)
 
 - name: Deploy the witnesses, where the inventory has any
   hosts: >-
@@ -207,6 +220,24 @@
   roles:
     - role: lossless.mysql_ha.haproxy
 
+- name: Create the applications' databases and users
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Skip what check mode cannot predict
+      ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
+
+    - name: Apply mysql_ha_databases and mysql_ha_users
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.server
+        tasks_from: applications
+        apply:
+          tags: [mysql_ha_applications]
+      tags: [mysql_ha_applications]
+      when: query('lossless.mysql_ha.value', 'mysql_ha_databases', 'mysql_ha_users') is any
+
 - name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true) }}"
   gather_facts: false
@@ -237,6 +268,11 @@
       vars:
         status_name: "{{ site_report | default('site') }}"
         status_title: Deployment
+
+    - name: Show how to connect
+      ansible.builtin.debug:
+        msg: "{{ lookup('ansible.builtin.template', 'templates/connect.j2').splitlines() }}"
+      run_once: true
 
     - name: Name the hosts that were left out
       ansible.builtin.debug:

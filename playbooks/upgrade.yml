@@ -15,29 +15,10 @@
   module_defaults: &connection
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Read the topology
-      run_once: true
-      lossless.mysql_ha.mysql_topology_info:
-      register: upgrade_topology
-
-    - name: Check that the cluster is healthy
-      run_once: true
-      ansible.builtin.assert:
-        that: upgrade_topology.verdict in (['group_ok', 'group_ok_no_tolerance'] if cluster_is_group else ['lossless', 'lossless_at_risk'])
-        fail_msg: >-
-          Cannot upgrade: the cluster is {{ ([upgrade_topology.verdict] + upgrade_topology.reasons) | join('; ') }}.
-          {{ 'Fix that first' if cluster_is_group == (upgrade_topology.innodb_cluster is defined)
-             else 'mysql_ha_innodb_cluster does not match the servers. Correct it' }}, then run the playbook again. Nothing was changed.
-        quiet: true
-
-    - name: Check that the primary is in the inventory
-      run_once: true
-      ansible.builtin.assert:
-        that: upgrade_topology.primary in query('lossless.mysql_ha.hosts', 'database')
-        fail_msg: >-
-          Cannot upgrade: the primary, {{ upgrade_topology.primary }}, is not a database host of the inventory. Add it
-          to the inventory first. Nothing was changed.
-        quiet: true
+    - name: Check the cluster, and schedule the primary last
+      ansible.builtin.import_tasks: tasks/rolling_begin.yml
+      vars:
+        rolling_action: upgrade
 
     - name: Check that a backup can be taken before an upgrade that cannot be rolled back
       run_once: true
@@ -49,12 +30,6 @@
           Nothing was changed.
         quiet: true
       when: query('lossless.mysql_ha.value', 'mysql_ha_upgrade_series', 'mysql_ha_upgrade_backup') is all
-
-    - name: Schedule the primary last
-      ansible.builtin.add_host:
-        name: "{{ upgrade_topology.primary }}"
-        groups: [upgraded_last]
-      changed_when: false
 
 - name: Check for a new release
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
@@ -158,22 +133,10 @@
   vars_files: [vars/connection.yml]
   module_defaults: *connection
   tasks:
-    - name: Find the current primary
-      run_once: true
-      lossless.mysql_ha.mysql_topology_info:
-      register: upgrade_topology
-
     - name: Switch over
-      run_once: true
+      ansible.builtin.import_tasks: tasks/rolling_switchover.yml
       vars:
-        failover_mode: planned
-        # A group accepts only a primary of its oldest release. Otherwise it elects one when the old primary leaves.
-        group_tolerates: [switchover_target_too_new, no_switchover_target]
-      ansible.builtin.include_tasks: "tasks/{{ 'group_set_primary' if cluster_is_group else 'failover' }}.yml"
-      when:
-        - not ansible_check_mode
-        - upgrade_topology.primary in groups.upgraded_last
-        - hostvars[upgrade_topology.primary].server_upgrade_due | bool
+        rolling_is_due: "{{ hostvars[upgrade_topology.primary].server_upgrade_due | bool }}"
 
 - name: Upgrade the former primary
   hosts: upgraded_last

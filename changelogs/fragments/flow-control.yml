@@ -24,3 +24,4 @@ bugfixes:
   - manager - a crash was detected 2 s late if a busy replica had missed the poll before it.
   - manager - a server that needed long to catch up waited up to two minutes more to be registered.
   - mysql_failover - a switchover at full load was refused because of short transactions that had queued for a row lock.
+  - mysql_failover - the new primary's first commit waited seconds for a replica that had received less, and synced each event.

@@ -1,8 +1,9 @@
 ---
 # The passwords and tokens of docs/variables.md, as a credential of AWX.
 inputs:
-  required: [admin, manager, monitor, reconcile, keeper, clone, replication]
+  required: []
   fields:
+    - {id: secret, label: mysql_ha_secret, type: string, secret: true}
     - {id: admin, label: mysql_ha_admin_password, type: string, secret: true}
     - {id: manager, label: mysql_ha_manager_password, type: string, secret: true}
     - {id: monitor, label: mysql_ha_monitor_password, type: string, secret: true}
@@ -21,6 +22,7 @@ inputs:
     - {id: source, label: mysql_ha_source_password, type: string, secret: true}
 injectors:
   extra_vars:
+    mysql_ha_secret: "{{ secret }}"
     mysql_ha_admin_password: "{{ admin }}"
     mysql_ha_manager_password: "{{ manager }}"
     mysql_ha_monitor_password: "{{ monitor }}"

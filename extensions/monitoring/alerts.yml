@@ -76,6 +76,32 @@ groups:
           summary: "{{ $labels.cluster }}: no candidate can apply its backlog within the limit of flow control"
           runbook: "Look for a long statement or a lock on the replicas, and pause batch jobs."
           section: "docs/flow-control.md#when-the-limit-is-exceeded"
+      - alert: CertificateExpiresSoon
+        expr: >-
+          mysql_ha_certificate_expiry_time_seconds - time() < 21 * 86400
+          or mysql_ha_certificate_expiry_time_seconds{certificate="CA"} - time() < 90 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.cluster }}: the {{ $labels.certificate }} certificate on {{ $labels.member }} expires soon"
+          runbook: "Run site, and find out why the renewal failed. For a CA, run rotate_ca."
+          section: "docs/certificates.md#when-a-certificate-expires"
+      - alert: CertificateExpiresNow
+        expr: mysql_ha_certificate_expiry_time_seconds - time() < 2 * 86400
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.cluster }}: the {{ $labels.certificate }} certificate on {{ $labels.member }} expires within two days"
+          runbook: "Run site now. Afterwards clients cannot connect, and no failover is possible."
+          section: "docs/certificates.md#when-a-certificate-expires"
+      - alert: DiskSpaceLow
+        expr: mysql_ha_member_disk_free_ratio < 0.1 or mysql_ha_backup_disk_free_ratio < 0.1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.cluster }}: {{ or $labels.member `the backup host` }} has less than 10 % of its disk free"
+          runbook: "Add disk space, or purge binlogs that the replicas and the archiver already have."
+          section: "docs/monitoring.md#warnings"
       - alert: MemberBehind
         expr: mysql_ha_member_lag_seconds > 30
         for: 2m

@@ -105,6 +105,33 @@ argument_specs:
       mysql_ha_upgrade_accept:
         description: The codes of the failed checks that you accept
         type: str
+  rebuild:
+    short_description: Replace the data of members with a clone
+    options:
+      mysql_ha_rebuild:
+        description: The servers whose data is replaced
+        type: str
+        required: true
+      mysql_ha_accept_data_loss:
+        description: Your name, to continue from the last server with data
+        type: str
+  rolling_restart:
+    short_description: Update and reboot the hosts, one at a time
+    options:
+      mysql_ha_system_updates:
+        description: Whether to install all package updates
+        type: bool
+      mysql_ha_reboot:
+        description: Whether to reboot, instead of restarting only mysqld
+        type: bool
+  rotate_ca:
+    short_description: Take one step of a CA rollover
+    options:
+      mysql_ha_ca_step:
+        description: The step
+        type: str
+        required: true
+        choices: [trust, switch, finish]
   change_passwords:
     short_description: Rotate the passwords to those in the credential
     options: {}

@@ -160,7 +160,8 @@ notes:
   - "V(reconcile): SELECT on all schemas reads table definitions and the rows that a consistency check compares, in any
     table. SHOW VIEW reads view definitions. PROCESS lists open transactions, including prepared XA transactions, so
     that a check of recent rows misses none. REPLICATION CLIENT reads the replication topology.
-    SERVICE_CONNECTION_ADMIN allows the admin port. The account cannot change anything or kill sessions. But it can read
+    SERVICE_CONNECTION_ADMIN allows the admin port. CREATE, INSERT and DELETE on C(lossless_ha.differing_table) record
+    which replicas differ. The account cannot change anything else or kill sessions. But it can read
     all application rows, and the password hashes in C(mysql): protect its password like that data."
   - "V(keeper): for the fencing agent. INSERT and UPDATE on C(lossless_ha.heartbeat), with SELECT on C(lossless_ha),
     write the heartbeat; on C(lossless_ha.rejoin) they record the result of a rejoin. REPLICATION CLIENT with SELECT on
@@ -195,7 +196,8 @@ notes:
     SERVICE_CONNECTION_ADMIN allows the admin port. REFERENCES shows the keys and columns of all tables, but no rows.
     PROCESS, REPLICATION CLIENT and SELECT on C(performance_schema) and C(mysql) read state and accounts. ALL on
     C(mysql_innodb_cluster_metadata) maintains the metadata. INSERT and UPDATE on C(lossless_ha) record the primary when
-    the cluster is dissolved. XA_RECOVER_ADMIN lists the prepared XA transactions that would block a clone."
+    the cluster is dissolved, and DELETE unmarks a rebuilt member. EVENT lets a switchover see the scheduled events.
+    XA_RECOVER_ADMIN lists the prepared XA transactions that would block a clone."
   - "V(recovery): used by a group member to log in to the others. GROUP_REPLICATION_STREAM is for group communication,
     REPLICATION SLAVE and BACKUP_ADMIN for catching up or cloning, and CONNECTION_ADMIN for C(offline_mode)."
   - "V(router): SELECT on C(mysql_innodb_cluster_metadata) and on three tables of C(performance_schema) lets MySQL

@@ -47,6 +47,12 @@ options:
     type: list
     elements: str
     default: []
+  rebuild:
+    description:
+      - Members whose data is replaced with a clone, whatever their GTIDs say. Every run clones them again.
+    type: list
+    elements: str
+    default: []
   expendable:
     description:
       - Members whose data may be overwritten with a clone if they cannot join otherwise.
@@ -259,6 +265,7 @@ SPEC = {
     "mode": {"type": "str", "choices": ["single_primary", "multi_primary"]},
     "primary": {"type": "str", "default": "auto"},
     "remove": {"type": "list", "elements": "str", "default": []},
+    "rebuild": {"type": "list", "elements": "str", "default": []},
     "expendable": {"type": "list", "elements": "str", "default": []},
     "donor": {"type": "str", "default": ""},
     "clone_bandwidth": {"type": "int"},
@@ -294,7 +301,8 @@ def work(params, check_mode, warn):
         primary="" if params["primary"] == "auto" else params["primary"],
         group_name=params["group_name"].lower(),
         remove=frozenset(params["remove"]),
-        expendable=frozenset(params["expendable"]),
+        expendable=frozenset(params["expendable"] + params["rebuild"]),
+        rebuild=frozenset(params["rebuild"]),
         migrate=params["migrate"],
         accept_data_loss=params["accept_data_loss"],
         settings=settings.normalize(params["settings"]),

@@ -111,6 +111,12 @@ options:
     type: list
     elements: str
     default: []
+  record:
+    description:
+      - Record on the primary which replicas differ, except in check mode. Those serve no reads and are elected last,
+        until they are rebuilt or a full comparison passes.
+    type: bool
+    default: false
   reveal:
     description:
       - Show the values of differing rows. Otherwise only their keys and the names of the differing columns are shown.
@@ -363,6 +369,7 @@ SPEC = dict(
     assertions={"type": "list", "elements": "dict", "default": []},
     include={"type": "list", "elements": "str", "default": []},
     exclude={"type": "list", "elements": "str", "default": []},
+    record={"type": "bool", "default": False},
     reveal={"type": "bool", "default": False},
     fail_on_difference={"type": "bool", "default": True},
     state_directory={"type": "path", "default": ""},
@@ -383,7 +390,7 @@ SPEC = dict(
 
 
 def compare(params, check_mode, warn):
-    """Run one check; see ``consistency/run.py``. It only reads, so check mode behaves the same."""
+    """Run one check; see ``consistency/run.py``."""
     report = run(
         Request(
             params["cluster"],
@@ -414,6 +421,7 @@ def compare(params, check_mode, warn):
                 listed=params["listed"],
                 rows_without_key=params["max_rows_without_key"],
             ),
+            record=params["record"] and not check_mode,
             reveal=params["reveal"],
             state_directory=params["state_directory"],
             now=time.time(),
@@ -425,6 +433,8 @@ def compare(params, check_mode, warn):
     )
     if report["under_way"]:
         return glue.Outcome(False, report)
+    if report.get("unrecorded"):
+        warn(report["unrecorded"])
     extra = {"summary": list(lines(report))}
     if params["report_directory"]:
         place = report_file.ReportDestination(params["report_directory"], params["cluster"])

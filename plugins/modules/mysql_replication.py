@@ -92,6 +92,18 @@ options:
     elements: str
     choices: [host, zone, city]
     default: [host]
+  accept_data_loss:
+    description:
+      - The name of the operator who lets O(rebuild) continue from the last server with data, after the others came
+        back empty. It is stored in the membership record.
+    type: str
+    default: ""
+  rebuild:
+    description:
+      - Members whose data is replaced with a clone, whatever their GTIDs say. Every run clones them again.
+    type: list
+    elements: str
+    default: []
   expendable:
     description:
       - Names of members whose data may be overwritten with a clone if they cannot replicate as they are.
@@ -249,6 +261,8 @@ SPEC = dict(
         },
     },
     survive={"type": "list", "elements": "str", "choices": ["host", "zone", "city"], "default": ["host"]},
+    accept_data_loss={"type": "str", "default": ""},
+    rebuild={"type": "list", "elements": "str", "default": []},
     expendable={"type": "list", "elements": "str", "default": []},
     connect_retry={"type": "int", "default": 1},
     receiver_timeout={"type": "float", "default": 10.0},
@@ -265,7 +279,9 @@ def work(params, check_mode, warn):
         acknowledgement=params["acknowledgement"],
         survive=tuple(params["survive"]),
         primary=params["primary"],
-        expendable=frozenset(params["expendable"]),
+        expendable=frozenset(params["expendable"] + params["rebuild"]),
+        accepted_by=params["accept_data_loss"],
+        rebuild=frozenset(params["rebuild"]),
         user_prefix=params["replication_user_prefix"],
         ca=params["replication_ca"] or "",
         connect_retry=params["connect_retry"],

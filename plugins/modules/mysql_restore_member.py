@@ -309,8 +309,9 @@ def register(local, params, _warn):
     return glue.Outcome(new_server.register(local, Checkpoint.of(params["checkpoint"]), layout), {})
 
 
-def enable_events(local, _params, warn):
-    enabled, failures = new_server.enable_events(local)
+def enable_events(local, params, warn):
+    disabled = Checkpoint.of(params["checkpoint"]).disabled_events if params["checkpoint"] else ()
+    enabled, failures = new_server.enable_events(local, disabled)
     for failure in failures:
         warn(failure)
     return glue.Outcome(bool(enabled), {"events": enabled})

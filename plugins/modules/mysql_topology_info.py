@@ -147,6 +147,13 @@ summary:
   returned: always
   type: list
   elements: str
+host_warnings:
+  description:
+    - The keepers' warnings about certificates, disk space, tables, accounts, scheduled events and binlog readers. Those
+      of an InnoDB Cluster are in RV(reasons).
+  returned: always
+  type: list
+  elements: str
 msg:
   description: The verdict and its reasons in one line. Ansible shows it when a wait for another verdict times out.
   returned: always
@@ -168,7 +175,7 @@ slowest_ms:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import cluster as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import keeper_report
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import host_report, keeper_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
     diagnose,
     group_replication_refusals,
@@ -199,6 +206,8 @@ def read_topology(params, check_mode, warn):
     outages, risks = keeper_report.findings(reports, diagnosis.primary)
     found["routing_problems"] = [*outages, *risks]
     found["summary"] += [f"Client routing: {problem}." for problem in found["routing_problems"]]
+    found["host_warnings"] = host_report.warnings(observation)
+    found["summary"] += [f"WARNING: {warning}" for warning in found["host_warnings"]]
     if group_replication_refusals(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
         found.update(status.as_result(group.read_status(cluster, within=params["deadline"])))

@@ -51,6 +51,14 @@ def exact(value: Any) -> str:
     return value if isinstance(value, str) else text(value)
 
 
+def long_secret(value: Any) -> str:
+    """Parse a secret from which others are derived. One of those would let a short one be guessed offline."""
+    found = strict_text(value)
+    if len(found) < 20:
+        raise InvalidValue("at least 20 characters long; generate it with: openssl rand -base64 24")
+    return found
+
+
 def user(value: Any) -> str:
     """Parse a MySQL account name."""
     found = text(value)

@@ -11,8 +11,10 @@ converted values.
 
 from __future__ import annotations
 
+import base64
 import dataclasses
 import functools
+import hmac
 import re
 from pathlib import Path
 from typing import Any, Callable, Mapping
@@ -21,7 +23,7 @@ from ansible.errors import AnsibleLookupError
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.utils.display import Display
 
-from . import values
+from . import applications, values
 from .values import InvalidValue, Parser
 
 _CA = "/etc/lossless-mysql-ha/tls/ca.pem"
@@ -37,17 +39,18 @@ class Variable:
 
     ``kind`` parses the value. ``instead`` lists the fallback variables that are read, before ``default``, when this one
     is not set. A ``secret`` value is never shown. A ``default`` that depends on other variables is a function of
-    ``Read``.
+    ``Read``. A ``derived`` password defaults to one computed from ``mysql_ha_secret``.
     """
 
     kind: Parser
     default: Any = ""
     instead: tuple[str, ...] = ()
     secret: bool = False
+    derived: bool = False
 
 
 _NO_DEFAULT = object()
-_PASSWORD = Variable(values.exact, _NO_DEFAULT, secret=True)
+_PASSWORD = Variable(values.exact, _NO_DEFAULT, secret=True, derived=True)
 
 MODE = values.one_of("whole", "recent_time", "recent_binlog", "snapshot", "business")
 LIMITS = values.strict_mapping(
@@ -95,6 +98,12 @@ _MEMBERS = values.mappings(
     never_promote=values.yes_no,
 )
 _ROUND_TRIPS = values.mappings("between", "rtt", between=values.list_of(values.label), rtt=values.milliseconds)
+
+_WARNINGS = (
+    *("accounts_bypass_fencing", "ca_expires", "certificate_expires", "compressed_binlog_read", "disk_space_low"),
+    *("rows_differ", "tables_not_innodb", "tables_without_primary_key"),
+    *("event_scheduler_off", "replace_cascades", "transactions_skipped"),
+)
 
 WRITE_PORT = 3307
 
@@ -149,6 +158,12 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_decided_by": Variable(values.operator_name),
     "mysql_ha_lower_k": Variable(values.one_of("never", "to_remaining"), "never"),
     "mysql_ha_expendable": Variable(values.names(), []),
+    "mysql_ha_rebuild": Variable(values.names(), []),
+    "mysql_ha_system_updates": Variable(values.yes_no, False),
+    "mysql_ha_restart_tasks": Variable(values.absolute),
+    "mysql_ha_reboot": Variable(values.yes_no, True),
+    "mysql_ha_reboot_timeout": Variable(values.number(10), 1800),
+    "mysql_ha_ca_step": Variable(values.one_of("trust", "switch", "finish")),
     "mysql_ha_returning": Variable(values.text),
     "mysql_ha_way": Variable(values.one_of("auto", "rewind", "clone"), "auto"),
     "mysql_ha_given_up": Variable(values.text),
@@ -161,6 +176,11 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_lock_wait": Variable(values.seconds, 15.0),
     "mysql_ha_switchover_timeout": Variable(values.seconds, 120.0),
     "mysql_ha_block_budget": Variable(values.seconds, 2.0),
+    # applications
+    "mysql_ha_databases": Variable(applications.databases, []),
+    "mysql_ha_users": Variable(applications.users, [], secret=True),
+    "mysql_ha_binlog_compression": Variable(values.yes_no, True),
+    "mysql_ha_ignore_warnings": Variable(values.names(values.one_of(*_WARNINGS)), []),
     # InnoDB Cluster
     "mysql_ha_innodb_cluster": Variable(values.yes_no, False),
     "mysql_ha_group_mode": Variable(values.one_of("single_primary", "multi_primary")),
@@ -248,6 +268,8 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_tls_ca_cert": Variable(values.pem),
     "mysql_ha_tls_cert": Variable(values.pem),
     "mysql_ha_tls_key": Variable(values.pem, secret=True),
+    "mysql_ha_ca": Variable(values.pem, secret=True),
+    "mysql_ha_renewal_port": Variable(values.number(0, 65535), 8309),
     # accounts
     "mysql_ha_account_host": Variable(values.text, "%"),
     "mysql_ha_admin_user": Variable(values.user, "lossless_admin"),
@@ -262,6 +284,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_router_user": Variable(values.user, "mysql_router_lossless"),
     "mysql_ha_replication_user_prefix": Variable(values.text, "lossless_repl_"),
     # secrets
+    "mysql_ha_secret": Variable(values.long_secret, secret=True),
     "mysql_ha_root_password": Variable(values.exact, secret=True),
     "mysql_ha_admin_password": _PASSWORD,
     "mysql_ha_manager_password": _PASSWORD,
@@ -273,7 +296,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_backup_password": _PASSWORD,
     "mysql_ha_group_password": _PASSWORD,
     "mysql_ha_router_password": _PASSWORD,
-    "mysql_ha_replication_password": Variable(values.source_password, _NO_DEFAULT, secret=True),
+    "mysql_ha_replication_password": Variable(values.source_password, _NO_DEFAULT, secret=True, derived=True),
     "mysql_ha_drill_password": _PASSWORD,
     # directories
     "mysql_ha_journal_directory": Variable(values.absolute_or_home, f"{_STATE}/journal"),
@@ -312,9 +335,18 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
             return variable.default(read) if callable(variable.default) else variable.default
     if name not in VARIABLES:
         raise AnsibleLookupError(f"{name} is empty. Set a value, or remove the variable to use its default.")
+    if variable.derived and (secret := value_of("mysql_ha_secret", read, host)):
+        return derive_password(secret, value_of("mysql_ha_cluster", read, host), name)
     if not optional:
-        raise AnsibleLookupError(f"{name} is not set. Store it in a vault; see docs/variables.md.")
+        either = ", or mysql_ha_secret," if variable.derived else ""
+        raise AnsibleLookupError(f"{name} is not set. Store it{either} in a vault; see docs/variables.md.")
     return ""
+
+
+def derive_password(secret: str, cluster: str, name: str) -> str:
+    """Return 32 characters of every class, for ``validate_password``. A change here would lock clusters out."""
+    digest = hmac.digest(secret.encode(), f"{cluster}\n{name}".encode(), "sha256")
+    return f"{base64.b32encode(digest).decode()[:28]}+aA1"
 
 
 def task_value(name: str, variables: Mapping[str, Any], templar: Any, optional: bool = False) -> Any:

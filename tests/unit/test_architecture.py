@@ -51,6 +51,8 @@ PACKAGES: dict[str, frozenset[str]] = {
     "topology": frozenset({"base", "server"}),
     "binlog": frozenset({"base"}),
     "rows": frozenset({"base", "server"}),
+    "housekeeping": _READING | {"config_file"},
+    "certificates": _READING | {"config_file", "durable_file", "housekeeping"},
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING,
     "replication": _READING | {"binlog", "clone"},
@@ -58,7 +60,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"},
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
-    | {"durable_file", "relay_log_report", "flow_control"},
+    | {"durable_file", "relay_log_report", "flow_control", "housekeeping"},
     "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
     # The caller runs the consistency check on the copy: a backup that verifies itself proves nothing.
@@ -71,20 +73,22 @@ PACKAGES: dict[str, frozenset[str]] = {
     "recovery": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "flow_control"},
+    | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "flow_control"}
+    | {"housekeeping"},
     "migration": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
-    | {"flow_control"},
+    | {"flow_control", "housekeeping"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
-    "group": _READING | {"clone", "journal", "flow_control", "atomic_json"} | _SERVICE,
-    "router": frozenset({"base", "server"}) | _SERVICE,
+    "group": _READING | {"clone", "journal", "flow_control", "atomic_json", "housekeeping"} | _SERVICE,
+    "router": _READING | _SERVICE | {"certificates", "housekeeping"},
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
-    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control", "atomic_json"},
+    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control", "atomic_json"}
+    | {"housekeeping"},
 }
 PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}

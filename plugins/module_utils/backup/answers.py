@@ -9,6 +9,7 @@ register, and plain HTTP, on loopback by default, for a reverse proxy.
 from __future__ import annotations
 
 import contextlib
+import shutil
 import ssl
 import threading
 import time
@@ -41,6 +42,7 @@ class CatalogueHandler:
                 next_step="Set token or token_file in the configuration file, and give the manager the same token.",
             )
         self._reader = Reader(repository)
+        self._directory = repository.full
         self._token = token
         self._days = days
         self._clock = clock
@@ -64,11 +66,14 @@ class CatalogueHandler:
             return failure(error)
 
     def catalogue(self) -> dict[str, Any]:
-        """Return the catalogue in the format of ``Catalogue.as_json``."""
+        """Return the catalogue in the format of ``Catalogue.as_json``, with ``free_disk_ratio``."""
         with self._lock:
             now = self._clock()
             if self._cached is None or not 0 <= now - self._cached["at"] < CACHE_S:
                 self._cached = catalogue(self._reader.read(), self._days, now).as_json()
+                with contextlib.suppress(OSError, ZeroDivisionError):
+                    disk = shutil.disk_usage(self._directory)
+                    self._cached["free_disk_ratio"] = round(disk.free / (disk.free + disk.used), 3)
             return self._cached
 
 

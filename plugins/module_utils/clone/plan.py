@@ -175,6 +175,8 @@ def permanently_missing(donor: ServerState, primary: ServerState) -> str:
     A replica skips transactions that carry its own server_id. A former primary must therefore get the transactions that
     it once wrote from its donor, because replication never delivers them again.
     """
+    if donor.differs:
+        return "a consistency check has found that its rows differ"
     earlier = primary.executed - primary.executed.of(primary.origins) - donor.executed
     if earlier:
         return f"it has not yet applied {earlier}, which was written by earlier primaries"

@@ -325,8 +325,7 @@ class WholeTable:
                 findings.DIFFERENT,
                 "rows_differ",
                 f"{rechecked_rows.difference_count} rows differ" + (f"; {stopped}" if stopped else ""),
-                "Review the differences and the repair plan. If in doubt,"
-                " rebuild the replica (playbook replace_server).",
+                "Review the differences and the repair plan. If in doubt, rebuild the replica (playbook rebuild).",
             )
         elif replica.problem is not None:
             result = replica.problem

@@ -199,7 +199,7 @@ class Multiset:
                 findings.DIFFERENT,
                 "too_many_rows" if capped else "rows_differ",
                 counted + (f"; {unstable} kept changing" if unstable else "") + (f"; {stopped}" if stopped else ""),
-                "Review the differences, rebuild the replica (playbook replace_server), and add a primary key.",
+                "Review the differences, rebuild the replica (playbook rebuild), and add a primary key.",
             ),
             difference_count=max(number, 1),
             differences=self._differences(found),

@@ -80,7 +80,7 @@ def _check_reachable_replica(
             findings.DIFFERENT,
             "replication_filters",
             "replication filters are set, so the replica applies only part of what it receives",
-            "Remove the filters and rebuild the replica (playbook replace_server): filtered changes are not recovered.",
+            "Remove the filters and rebuild the replica (playbook rebuild): filtered changes are not recovered.",
         )
     stopped = _stopped(primary, replica)
     if stopped is not None:

@@ -76,6 +76,7 @@ def compare(settings: Config, now: float, progress: Callable[[str], None]) -> Ma
             state_directory=settings.state_directory,
             now=now,
             admin=settings.admin,
+            record=True,
         ),
         log=progress,
     )
@@ -107,6 +108,8 @@ def _log_report(report: Mapping[str, Any], logger: Log) -> None:
     first, *others = formatting.lines(report)
     priority = INFO if formatting.passed(report) else WARNING if verdict == PASS else _priority(verdict)
     logger(priority, f"{report.get('cluster')}: {first}")
+    if report.get("unrecorded"):
+        logger(ERROR, report["unrecorded"])
     for line in others:
         logger(_priority(line.partition(":")[0]), line)
 

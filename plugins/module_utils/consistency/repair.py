@@ -60,7 +60,7 @@ def plan(result: TableResult, layout: Layout) -> Optional[dict[str, Any]]:
         if few
         else f"{result.difference_count} rows"
     )
-    return {**found, "way": CLONE, "sql": [], "why": f"{why}: rebuild {result.replica} (playbook replace_server)"}
+    return {**found, "way": CLONE, "sql": [], "why": f"{why}: rebuild {result.replica} (playbook rebuild)"}
 
 
 def _statement(result: TableResult, layout: Layout, difference: Difference) -> str:

@@ -30,6 +30,7 @@ from .preflight import ServerFinding, check_replica, errant
 from .recent import window
 from .recent.prepare import Recent, RecentOptions
 from .recent.stored_state import RecentState
+from .record import record
 from .report import summary
 from .table_check import TableCheck, TableContext
 from .tables import TableInfo, select_tables, tables, unmatched_patterns
@@ -81,6 +82,7 @@ class Request:
     :param part: seconds after which this invocation returns with ``under_way`` in its report; pass that as ``state`` to
         continue. 0 runs to the end. A table with unresolved rows is finished first.
     :param state: ``under_way`` from the previous invocation.
+    :param record: record on the primary which replicas differ. A failure to do so is in the report's ``unrecorded``.
     """
 
     cluster: str
@@ -102,6 +104,7 @@ class Request:
     part: float = 0.0
     state: Optional[Mapping[str, Any]] = None
     logins: Mapping[str, Login] = dataclasses.field(default_factory=dict)
+    record: bool = False
 
 
 Log = Callable[[str], None]
@@ -222,7 +225,15 @@ class _Run:
             self._business(names, stopped)
         if findings.SNAPSHOT in request.modes and request.admin is not None and not self._paused:
             self._snapshots(request.admin, names, stopped)
-        report = summary.of(self._outcome(primary.name, replicas))
+        outcome = self._outcome(primary.name, replicas)
+        report = summary.of(outcome)
+        if request.record and not outcome.under_way:
+            try:
+                record(self._connections.session(primary.name), outcome.results, uuids, within=self._limits.statement)
+            except HaError as error:
+                report["unrecorded"] = (
+                    f"cannot record which replicas differ: {error.message}. Run site, and check again"
+                )
         if report["finished"]:
             self._checkpoint.forget()
         else:

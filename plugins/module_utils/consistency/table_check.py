@@ -172,7 +172,7 @@ class TableCheck:
             "only_on_returning": f"the table exists only on {replica_session.name}",
             "keys": "the unique keys differ",
         }.get(what, f"column definitions differ: {', '.join(columns)}")
-        step = "Compare SHOW CREATE TABLE on both servers; rebuild the replica (playbook replace_server)."
+        step = "Compare SHOW CREATE TABLE on both servers; rebuild the replica (playbook rebuild)."
         return _uncompared_result(named, replica_session.name, mode, findings.SCHEMA_DIFFERS, what, detail, step), None
 
     def _compare_in_mode(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:

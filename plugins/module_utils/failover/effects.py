@@ -17,7 +17,7 @@ from typing import Any, Callable, Collection, Optional, Sequence
 from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..replication import receivers, repoint, semi_sync
-from ..server import applier, client_sessions, read_only_deadlock, scheduled_events, schema, xa
+from ..server import applier, client_sessions, event_states, read_only_deadlock, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
@@ -628,8 +628,11 @@ class LiveEffects:
         schema.write_heartbeat(self._session(name), term, within=CONNECT_SECONDS)
 
     def enable_events(self, name: str) -> tuple[list[str], list[str]]:
-        """Enable the scheduled events that replication left disabled on the new primary, keeping their definers.
+        """Enable the scheduled events that were enabled on the old primary, keeping their definers.
 
         :returns: the enabled events, and a message for each that could not be enabled. That does not undo the failover.
         """
-        return scheduled_events.enable(self._session(name), within=self._deadline)
+        return event_states.after_promotion(self._session(name), within=self._deadline)
+
+    def events_are_recorded(self, name: str) -> bool:
+        return event_states.are_recorded(self._session(name), within=self._deadline)

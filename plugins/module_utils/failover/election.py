@@ -54,9 +54,9 @@ def elect_new_primary(
 
     A server with errant transactions is not a candidate, and what it received is ignored. One that did not receive
     everything is a candidate if another can be its donor. Prefer in this order: one that is already partly promoted
-    (writable), the requested one, one whose settings keep everything it receives, one that lacks at most
-    ``CATCH_UP_LIMIT`` transactions, one within ``LAG_TOLERANCE``, the higher priority, the old primary's city, fewer
-    missing transactions, the smaller apply backlog, the name.
+    (writable), the requested one, one whose rows are not known to differ, one whose settings keep everything it
+    receives, one that lacks at most ``CATCH_UP_LIMIT`` transactions, one within ``LAG_TOLERANCE``, the higher priority,
+    the old primary's city, fewer missing transactions, the smaller apply backlog, the name.
 
     :param servers: the semi-sync replicas whose receivers are stopped.
     :param excluded: servers that failed to apply or fetch earlier in this run, and why.
@@ -68,7 +68,8 @@ def elect_new_primary(
             make_reason(
                 "every_candidate_errant",
                 "every replica stopped for failover has errant GTIDs",
-                "Compare their GTID sets manually.",
+                "If those are of FLUSH or its kin, run again in a few seconds: the keepers neutralize them. Otherwise"
+                " start the old primary, and run the playbook lossless.mysql_ha.rebuild for the replicas.",
                 errant={name: str(gtids) for name, gtids in errant.items()},
             )
         )
@@ -119,6 +120,7 @@ def elect_new_primary(
         key=lambda s: (
             not s.writable,
             s.name != request.primary,
+            s.differs,
             bool(promotion_blockers(s.settings)),
             len(received - s.received) > CATCH_UP_LIMIT,
             bool(s.unapplied) and ready[s.name] < max(ready.values()) - LAG_TOLERANCE,
@@ -203,6 +205,7 @@ def choose_switchover_target(
     return min(
         eligible,
         key=lambda n: (
+            observation.states[n].differs,
             -priority.get(n, 0),
             not in_primary_city(start.term, reachable[n]),
             len(observation.states[n].unapplied),

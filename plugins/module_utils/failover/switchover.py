@@ -7,6 +7,7 @@ chooses the target.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
@@ -15,6 +16,7 @@ from ..gtid import GtidSet
 from ..journal import END
 from ..refusal import Refusal
 from ..server.locks import CAUGHT_UP
+from ..server.session import StatementFailed
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
 from ..topology.primary_watch import primary_lost
@@ -56,6 +58,8 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
             # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
             _tell_flow_control(run, start, target.server_uuid)
             _catch_up(run, start, run.request.switchover_timeout)
+            if states[start.old_primary].host_report:
+                _wait_for_event_records(run, start)
             run.effects.rotate_binlog(start.target)
             _wait_for_receivers(run, start, ahead)
             moved = ahead
@@ -99,6 +103,14 @@ def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
         again = run.effects.blockers(start.old_primary, run.request.block_budget)
         found = [each for each in again if each["thread"] in threads]
     return found
+
+
+def _wait_for_event_records(run: Run, start: Start) -> None:
+    """Give the primary's keeper time to record an event that was just altered. One that it misses is reported."""
+    until = run.effects.clock() + SETTLE_SECONDS
+    with contextlib.suppress(StatementFailed):  # the next step notices a lost primary
+        while not run.effects.events_are_recorded(start.old_primary) and run.effects.clock() < until:
+            run.effects.wait(_RECHECK_SECONDS)
 
 
 def _repoint_all(run: Run, states: Sequence[ServerState], target: Member) -> None:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
-import os
 import threading
 import time
 from typing import Callable, Optional
@@ -19,11 +18,13 @@ from typing import Callable, Optional
 from ..errors import HaError
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..flow_control.poller import Poller
+from ..housekeeping.audit import Audit
+from ..housekeeping.facts import directories, router_certificates
+from ..server import event_states
 from ..server.pool import Pool, in_background
 from ..server.session import Login, Session
 from ..server.state import Member
 from . import (
-    events,
     flow_control,
     health,
     heartbeat,
@@ -52,7 +53,6 @@ _PRIMARY_POLL = 2.0
 """Seconds between two checks of the secondaries and the events by a healthy primary."""
 _ELECTION_POLL = 0.2
 _LONGEST_RETRY = 60.0
-_DIRECTORIES = "SELECT @@GLOBAL.datadir AS data, @@GLOBAL.log_bin_basename AS log, @@GLOBAL.relay_log_basename AS relay"
 _STATE_OF = "SELECT PROCESSLIST_STATE AS state FROM performance_schema.threads WHERE PROCESSLIST_ID = %s"
 
 
@@ -91,6 +91,7 @@ class Agent:
         self._config, self._log, cluster = config, log, config.cluster
         self._peers = read.pool(cluster.members, cluster.login, connect_within=cluster.connect_within)
         self._local = self._local_pool(consistency="EVENTUAL")
+        self.audit = Audit(router_certificates)
         self._registered = False
         self._recover = True
         """Whether to bring the member back. False while it serves, so that an operator can take it out."""
@@ -183,14 +184,14 @@ class Agent:
             tuple(filter(None, self._problems.values())),
             self._sync_record.settings,
             self._unproven_restart,
+            self.audit.report,
         )
         service_report.publish(self._session(), report, within=_WITHIN)
         return report
 
     def _read_own(self) -> Node:
-        paths = self._session().one(_DIRECTORIES, within=_WITHIN)
-        directories = [os.path.dirname(path) for path in paths.values() if path]
-        self._disk_full = host.full_directory(directories, host.FREE_ABOVE if self._disk_full else host.FULL_BELOW)
+        paths = directories(self._session(), within=_WITHIN)
+        self._disk_full = host.full_directory(paths, host.FREE_ABOVE if self._disk_full else host.FULL_BELOW)
         own = read.node(self._session(), within=_WITHIN)
         self._note("poll", "")
         self._note("sync", self._sync_record.update(own))
@@ -254,12 +255,12 @@ class Agent:
             self._do_primary_duties(node, seen)
 
     def _set_weight(self, own: Node, *, lagging: bool) -> None:
-        """Put a lagging member last in an election, and restore its priority afterwards."""
-        weight = own.variables["member_weight"]
-        wanted = "0" if lagging else settings.weight(self._peers.member(own.name).priority) if weight == "0" else weight
+        """Put a member that lags or differs last in an election, and restore its priority afterwards."""
+        weight, last = own.variables["member_weight"], "its rows differ" if own.differs else "lagging" * lagging
+        wanted = "0" if last else settings.weight(self._peers.member(own.name).priority) if weight == "0" else weight
         if wanted != weight:
             self._session().execute(f"SET GLOBAL {PREFIX}member_weight = %s", (int(wanted),), within=_WITHIN)
-            self._log(f"{'lagging' if lagging else 'caught up'}: member_weight is {wanted}")
+            self._log(f"{last or 'caught up'}: member_weight is {wanted}")
 
     def _do_primary_duties(self, own: Node, seen: Snapshot) -> None:
         online = {name for name, each in seen.nodes.items() if each.state == ONLINE and name != own.name}
@@ -269,7 +270,9 @@ class Agent:
             member = seen.by_uuid(uuid)
             self._log(f"{member.name if member else uuid} {'leaves' if hidden else 'returns to'} Router's rotation")
         if own.mode == SINGLE_PRIMARY:
-            self._note("events", "; ".join(events.follow_primary(self._session(), within=_WITHIN)))
+            self._note(
+                "events", "; ".join(event_states.follow_primary(self._session(), heartbeat.SERVES, within=_WITHIN))
+            )
 
     def _leave(self, why: str) -> None:
         """Start to leave the group. The statement may return only when the server can write again."""

@@ -24,6 +24,7 @@ class DesiredState:
 
     ``member``: while the group serves, recover only this member. ``unit``: the unit of its mysqld, if the run is
     on its host and may restart it. ``failed``: the members that have failed to join in this run, and are tried last.
+    ``rebuild``: expendable members that are yet to be cloned in this run, whatever their state.
     """
 
     state: str = PRESENT
@@ -41,3 +42,4 @@ class DesiredState:
     unit: str = ""
     donor: str = ""
     failed: frozenset[str] = frozenset()
+    rebuild: frozenset[str] = frozenset()

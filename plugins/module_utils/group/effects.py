@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 from ..clone import copy
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from ..server import accounts, client_sessions, replica_threads, schema
+from ..server import accounts, client_sessions, differing_tables, replica_threads, schema
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool
@@ -288,6 +288,8 @@ class Effects:
         # These channels were cloned from the donor, and refer to relay logs that were not.
         self._drop_channel(step.on, read.APPLIER)
         self._drop_channel(step.on, read.RECOVERY)
+        cloned = self._seen.nodes[step.on].uuid
+        differing_tables.forget_server(self._pool.session(primary.name), cloned, within=self._within)
 
     # --- group membership --------------------------------------------------------------------------------------------
     def _change(self, name: str, sql: str, *values: Any) -> None:
@@ -418,7 +420,13 @@ class Effects:
         self._drop_channel(step.on, read.APPLIER)
 
     def _set_primary(self, step: steps.SetPrimary) -> None:
-        uuid = self._seen.nodes[step.primary].uuid
+        uuid, session, deadline = self._seen.nodes[step.primary].uuid, self._pool.session(step.on), Deadline(5.0)
+        # The group service needs a moment to record an event that was just altered.
+        self._until(
+            step.on,
+            "its events to be recorded",
+            lambda node: not node.report or deadline.over or event_states.are_recorded(session, within=self._within),
+        )
         if all(version_tuple(each.version) >= (8, 0, 29) for each in self._read(step.on).view):
             self._change(step.on, f"SELECT {PREFIX}set_as_primary(%s, %s)", uuid, int(self._options.block))
         else:

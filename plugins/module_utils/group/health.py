@@ -122,9 +122,9 @@ def rotation_changes(primary: Node, snapshot: Snapshot, max_lag: float) -> dict[
         if node is None or node.state != ONLINE:
             continue
         behind = 0.0 if node is primary or not max_lag else lag(node, snapshot)
-        if behind > max_lag and not instance.hidden:
+        if (behind > max_lag or node.differs) and not instance.hidden:
             changes[instance.server_uuid] = True
-        elif behind <= max_lag / 2 and instance.hidden_for_lag:
+        elif behind <= max_lag / 2 and instance.hidden_for_lag and not node.differs:
             changes[instance.server_uuid] = False
     return changes
 

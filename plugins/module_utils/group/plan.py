@@ -125,6 +125,9 @@ class _Planner:
         }
         self.staying = [each for each in snapshot.nodes.values() if each.name not in desired.remove]
         self.inside = [each for each in self.staying if each is source or (each.active and source.peer(each.uuid))]
+        # One member at a time leaves for its rebuild.
+        rebuilt = sorted((each for each in self.staying if each.name in desired.rebuild), key=lambda each: each.active)
+        self.inside = [each for each in self.inside if each is source or each not in rebuilt[:1]]
         outside = [each for each in self.staying if each not in self.inside and (self.changes or self._known(each))]
         self.only = desired.member if self.runs and not source.server.offline_mode else ""
         outside = [each for each in outside if self.only in ("", each.name)]
@@ -173,6 +176,7 @@ class _Planner:
             yield from recovery.objections(self.choice)
         if not self.changes:
             return
+        yield from preflight.check_rebuilds(snapshot, desired, source)
         for reasons in self.unfit.values():
             yield from reasons
         if desired.donor and not any(each.name == desired.donor and self._is_like_source(each) for each in self.inside):
@@ -280,7 +284,8 @@ class _Planner:
             yield from self._arrange()
 
     def _is_like_source(self, node: Node) -> bool:
-        return node.state == ONLINE and node.server.version == self.source.server.version
+        suspect = node.differs or node.name in self.desired.rebuild
+        return node.state == ONLINE and not suspect and node.server.version == self.source.server.version
 
     def _probes(self) -> Iterator[Step]:
         """Test connectivity in both directions, except from secondaries and semi-sync replicas.

@@ -319,8 +319,20 @@ def errant(node: Node, source: Node, snapshot: Snapshot) -> GtidSet:
     return recovery.errant_gtids(node.holds, source) if trusted is None else node.holds - trusted
 
 
+def check_rebuilds(snapshot: Snapshot, desired: DesiredState, source: Node) -> Iterator[Reason]:
+    if desired.rebuild & set(snapshot.silent):
+        yield unreachable_members(snapshot)
+    if source.name in desired.rebuild:
+        how = (
+            "Run the playbook lossless.mysql_ha.switchover first. In multi-primary mode, stop Group Replication on it."
+        )
+        yield _member_reason("member_is_primary", source, "cannot be rebuilt: it is the primary", how)
+
+
 def why_cloned(node: Node, source: Node, snapshot: Snapshot, desired: DesiredState) -> str:
     """Return why the server must be cloned, or "" if the binlogs can bring it up to date."""
+    if node.name in desired.rebuild:
+        return "it is to be rebuilt"
     if _was_removed_unread(node, source, snapshot):
         return "it was removed while unreachable, and its GTIDs may stand for other transactions than the group's"
     own = errant(node, source, snapshot)

@@ -149,7 +149,7 @@ class _Run:
         self._resume()
         rounds, moved = 0, time.monotonic()
         while (plan := self._plan()).steps:
-            if rounds == _ROUNDS or time.monotonic() - moved > self._options.stall:
+            if rounds == _ROUNDS + len(desired.rebuild) or time.monotonic() - moved > self._options.stall:
                 raise HaError(
                     "group_does_not_settle",
                     f"the group did not converge; remaining steps: {'; '.join(each.sentence for each in plan.steps)}",
@@ -193,6 +193,8 @@ class _Run:
                 self._report.plan.append(f"{step.sentence} (postponed: {error.message})")
                 self._desired = dataclasses.replace(self._desired, failed=self._desired.failed | {step.on})
                 return
+            if isinstance(step, steps.Clone):
+                self._desired = dataclasses.replace(self._desired, rebuild=self._desired.rebuild - {step.on})
             reach(f"group:{type(step).__name__}")
             if isinstance(step, steps.Distrust):
                 self._journal.write(_DISTRUST_RECORD, servers=())

@@ -72,6 +72,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         heartbeats = threading.Thread(target=agent.write_heartbeats, args=(end,), name="heartbeat", daemon=True)
         heartbeats.start()
         threading.Thread(target=agent.control_flow, args=(end,), name="flow-control", daemon=True).start()
+        threading.Thread(target=agent.audit.run, args=(end.wait,), name="audit", daemon=True).start()
         while read_private(path, _HOW) == text and heartbeats.is_alive():
             agent.tick()
             # Add jitter, so that hosts that booted together do not try to recover the group in step.

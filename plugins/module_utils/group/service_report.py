@@ -11,6 +11,7 @@ import dataclasses
 import json
 from typing import Optional
 
+from ..server import host_report
 from ..server.session import LOCAL_USER, Session
 from .state import ServiceReport
 
@@ -35,6 +36,7 @@ def read(session: Session, *, within: float) -> Optional[ServiceReport]:
                 tuple(map(str, values["problems"])),
                 str(values.get("unsynced", "")),
                 str(values.get("unproven_restart", "")),
+                host_report.from_json(values["host"]) if values.get("host") else None,
             )
         except (KeyError, TypeError, ValueError):
             continue

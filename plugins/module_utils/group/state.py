@@ -7,7 +7,7 @@ import dataclasses
 from typing import Mapping, Optional
 
 from ..gtid import EMPTY, GtidSet
-from ..server.state import Member, NoAnswer, ServerState
+from ..server.state import HostReport, Member, NoAnswer, ServerState
 
 ONLINE, RECOVERING, OFFLINE, ERROR, UNREACHABLE = "ONLINE", "RECOVERING", "OFFLINE", "ERROR", "UNREACHABLE"
 SINGLE_PRIMARY, MULTI_PRIMARY = "single_primary", "multi_primary"
@@ -117,6 +117,7 @@ class ServiceReport:
     problems: tuple[str, ...] = ()
     unsynced: str = ""
     unproven_restart: str = ""
+    host: Optional[HostReport] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -213,6 +214,10 @@ class Node:
     def restarted_since(self, earlier: Node) -> bool:
         started, before = (each.server.answered_at - each.server.uptime for each in (self, earlier))
         return started > before + _START_TOLERANCE
+
+    @property
+    def differs(self) -> bool:
+        return bool(self.report and self.report.host and self.report.host.differs)
 
     @property
     def disk_full(self) -> str:

@@ -198,6 +198,7 @@ def _write_errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
         yield "Router does not use it until it has caught up"
     if node.report:
         yield from node.report.problems
+        yield from node.report.host.warnings if node.report.host else ()
     elif node.active and any(each.report for each in snapshot.nodes.values()):
         yield "its group service is not running"
 

@@ -41,7 +41,7 @@ def choose_target(snapshot: Snapshot, requested: str) -> Union[Node, Refusal]:
             "Finish the upgrade with the playbook lossless.mysql_ha.upgrade.",
         )
     priority = {each.name: each.priority for each in snapshot.members}
-    return max(eligible, key=lambda each: (priority[each.name], len(each.server.executed)))
+    return max(eligible, key=lambda each: (not each.differs, priority[each.name], len(each.server.executed)))
 
 
 def plan_steps(snapshot: Snapshot, requested: str) -> Union[tuple[steps.Step, ...], Refusal]:

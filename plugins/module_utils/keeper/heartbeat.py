@@ -181,13 +181,21 @@ class Worker(threading.Thread, abc.ABC):
 
 
 class Observer(Worker):
-    """Polls the local server once per tick."""
+    """Polls the local server once per tick. ``on_role`` learns whether it is writable, before the loop does."""
 
     def __init__(
-        self, local_state: LocalState, open_session: Open, clock: Clock, *, tick: float, deadline: float
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        clock: Clock,
+        *,
+        tick: float,
+        deadline: float,
+        on_role: Callable[[Session, bool], None] = lambda _session, _writable: None,
     ) -> None:
         super().__init__("observer", open_session, clock)
         self.local_state = local_state
+        self._on_role = on_role
         self._tick = tick
         self._deadline = deadline
 
@@ -204,7 +212,10 @@ class Observer(Worker):
         """
         asked_at = self._clock()
         try:
-            self.local_state.put_seen(read_local_status(self.session(), asked_at, within=self._deadline))
+            session = self.session()
+            seen = read_local_status(session, asked_at, within=self._deadline)
+            self._on_role(session, seen.writable)
+            self.local_state.put_seen(seen)
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
                 self.local_state.put_gone(error.message)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 from ..errors import HaError
 from ..server import schema
@@ -55,6 +55,7 @@ class Sample:
     sequence: int = 0
     heartbeat_age: Optional[float] = None
     uptime: float = 0.0
+    differs: bool = False
 
 
 def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
@@ -68,6 +69,7 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
         (sample.offline, "offline", "it is in offline_mode"),
         (sample.out_of_service, "out_of_service", "an operator took it out of service"),
         (sample.rejoin not in ("", VERIFIED), "unverified", f"its rejoin is not verified ({sample.rejoin})"),
+        (sample.differs, "rows_differ", "a consistency check has found other rows than on the primary"),
         (sample.delay > 0, "delayed", f"it is a delayed replica ({sample.delay} s)"),
         (sample.receiver == OFF, "receiver_stopped", "its receiver (I/O thread) is stopped"),
         (sample.receiver != ON and lag > RECONNECT_GRACE, "source_lost", "its receiver cannot reach its source"),
@@ -81,8 +83,11 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
 class ReplicaMonitor(Worker):
     """Samples the local server twice a second. ``status`` is the entry ``replica`` of the status file."""
 
-    def __init__(self, local_state: LocalState, open_session: Open, clock: Clock) -> None:
+    def __init__(
+        self, local_state: LocalState, open_session: Open, clock: Clock, differs: Callable[[], bool] = bool
+    ) -> None:
         super().__init__("replica", open_session, clock)
+        self._differs = differs
         self._local_state = local_state
         self._heartbeat: tuple[str, int] = ("", 0)
         self._heartbeat_seen_at = 0.0
@@ -92,7 +97,7 @@ class ReplicaMonitor(Worker):
         while not self._local_state.stopped:
             try:
                 asked_at = self._clock()
-                self.record(read_sample(self.session()), asked_at)
+                self.record(dataclasses.replace(read_sample(self.session()), differs=self._differs()), asked_at)
             except HaError:
                 # The observer polls the same server and reports the error. The last sample expires by its age.
                 pass

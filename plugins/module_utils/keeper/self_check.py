@@ -76,12 +76,13 @@ class SelfCheck(Worker):
         tests: Mapping[str, Callable[[], str]],
         commit_margin: float = math.inf,
         other_problems: Callable[[], Sequence[Problem]] = tuple,
+        warns: Callable[[], bool] = bool,
     ) -> None:
         super().__init__("self-check", open_session, clock)
         self._local_state = local_state
         self._tests = tests
         self._commit_margin = commit_margin
-        self._other_problems = other_problems
+        self._other_problems, self._warns = other_problems, warns
         self._due = dict.fromkeys(tests, -math.inf)
         self._failures = dict.fromkeys(tests, 0)
         self._failed: Mapping[str, str] = {}
@@ -109,7 +110,7 @@ class SelfCheck(Worker):
                 continue
             self.run_tests(status)
             try:
-                keeper_report.publish(self.session(), self._problems(status), within=TIMEOUT)
+                keeper_report.publish(self.session(), self._problems(status), within=TIMEOUT, warns=self._warns())
             except HaError:
                 # The observer polls the same server and reports the error.
                 continue

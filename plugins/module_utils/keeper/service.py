@@ -17,6 +17,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from .. import relay_log_report
 from ..errors import HaError, combine_errors
+from ..flow_control.override import Override
 from ..flow_control.poller import Poller
 from ..server.session import Session
 from ..server.state import Member
@@ -40,6 +41,7 @@ from . import (
 )
 from .address import Vip
 from .hook import HookRunner
+from .housekeeping import COMPRESSION, Housekeeping
 from .missed_failover import MissedFailover
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
@@ -198,7 +200,8 @@ def run(settings: config.Config) -> None:
     fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
     quorum = replica_poller.QuorumState(alarm.ring)
     checkpoints = _checkpoint_writer(settings, local_state)
-    routing = _routing(settings, local_state, checkpoints)
+    housekeeping = _housekeeping(settings, local_state)
+    routing = _routing(settings, local_state, checkpoints, housekeeping)
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
     alarm.catch_signals()
@@ -211,6 +214,7 @@ def run(settings: config.Config) -> None:
         _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
         clock,
         tick=timing.tick,
+        on_role=housekeeping.set_compression,
         deadline=settings.statement_deadline,
     )
     beater = heartbeat.HeartbeatWriter(
@@ -223,6 +227,7 @@ def run(settings: config.Config) -> None:
     observer.start()
     beater.start()
     checkpoints.start()
+    housekeeping.start()
     _start_polling_peers(settings, quorum, local_state)
     if fencing_state is not None:
         _start_fencing(settings, fencing_state)
@@ -279,8 +284,22 @@ def _checkpoint_writer(settings: config.Config, local_state: heartbeat.LocalStat
     )
 
 
+def _housekeeping(settings: config.Config, local_state: heartbeat.LocalState) -> Housekeeping:
+    return Housekeeping(
+        local_state,
+        _opener(settings, self_check.TIMEOUT, heartbeat.SETTINGS),
+        functools.partial(_connect_to_peer, settings),
+        clock,
+        functools.partial(log, INFO),
+        os.path.dirname(settings.status_file),
+    )
+
+
 def _routing(
-    settings: config.Config, local_state: heartbeat.LocalState, checkpoints: checkpoint.CheckpointWriter
+    settings: config.Config,
+    local_state: heartbeat.LocalState,
+    checkpoints: checkpoint.CheckpointWriter,
+    housekeeping: Housekeeping,
 ) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
@@ -296,9 +315,15 @@ def _routing(
     return loop.Routing(
         write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, log) if port else None,
         hook=HookRunner(settings.hook, clock, log) if settings.hook else None,
-        replica=ReplicaMonitor(local_state, local, clock) if settings.health_port else None,
+        replica=ReplicaMonitor(local_state, local, clock, housekeeping.differs) if settings.health_port else None,
         self_check=self_check.SelfCheck(
-            local_state, local, clock, tests, settings.timing.commit_margin, lambda: checkpoints.problems
+            local_state,
+            local,
+            clock,
+            tests,
+            settings.timing.commit_margin,
+            lambda: checkpoints.problems,
+            housekeeping.warns,
         ),
     )
 
@@ -320,7 +345,9 @@ def release(settings: config.Config) -> None:
         except HaError as error:
             errors.append(error)
     try:
-        flow_control.release(os.path.dirname(settings.status_file), _opener(settings, 2.0, heartbeat.SETTINGS))
+        directory, local = os.path.dirname(settings.status_file), _opener(settings, 2.0, heartbeat.SETTINGS)
+        flow_control.release(directory, local)
+        Override(COMPRESSION, directory).restore(local)
     except HaError as error:
         log(WARNING, f"cannot end flow control; the next start of mysqld or the keeper does: {error.message}")
     if errors:

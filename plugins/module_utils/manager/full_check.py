@@ -21,8 +21,8 @@ from ..clone.facts import is_alive, read_progress
 from ..clone.progress import LOCAL
 from ..errors import HaError
 from ..refusal import Reason
-from ..server import keeper_report, schema
-from ..server.state import PENDING, Observation, WitnessTail
+from ..server import host_report, keeper_report, schema
+from ..server.state import PENDING, HostReport, Observation, WitnessTail
 from ..topology import unreplicated, witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
@@ -67,6 +67,7 @@ class FullCheck:
     outage_since: Optional[float] = None
     tails: Mapping[str, WitnessTail] = dataclasses.field(default_factory=dict)
     unreplicated: Mapping[str, int] = dataclasses.field(default_factory=dict)
+    hosts: Mapping[str, HostReport] = dataclasses.field(default_factory=dict)
 
 
 RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
@@ -87,7 +88,15 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
     errant = {name: str(gtids) for name, gtids in found.errant.items()}
     gaps = unreplicated.by_member(observation)
     all_risks = tuple(
-        dict.fromkeys((*unreplicated.describe(gaps), *risks(found), *witnesses.risks(observation), *routing))
+        dict.fromkeys(
+            (
+                *unreplicated.describe(gaps),
+                *risks(found),
+                *witnesses.risks(observation),
+                *routing,
+                *host_report.warnings(observation),
+            )
+        )
     )
     return FullCheck(
         observation.wall,
@@ -100,6 +109,7 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         outages,
         tails=witnesses.tails(observation),
         unreplicated={name: len(gtids) for name, gtids in gaps.items()},
+        hosts=host_report.by_member(observation),
     )
 
 

@@ -12,6 +12,7 @@ from ..errors import HaError
 from ..flow_control.backlog import position
 from ..group import health, read, status
 from ..group.state import ONLINE, RECOVERING, UNREACHABLE, Snapshot
+from ..server import host_report
 from ..server.state import FAILED, NoAnswer
 from . import elections, failover_time, readiness, verdict
 from .backups import Backups
@@ -111,6 +112,7 @@ def _member(row: status.Row, snapshot: Snapshot) -> dict[str, Any]:
         "group_state": row.state,
         "lag_s": row.lag if row.node and row.state == ONLINE else None,
         "disk_full": bool(row.node.disk_full) if row.node and row.node.report else None,
+        **host_report.as_status(row.node.report.host if row.node and row.node.report else None),
     }
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
+from ..server import host_report
 from ..server.state import Member, Observation, TermRow
 from . import readiness
 from .config import ClusterConfig
@@ -73,6 +74,7 @@ def cluster_status(
                 "errant": errant.get(m.name, ""),
                 "unreplicated": survey.unreplicated.get(m.name, 0) if survey else None,
                 **_witness(view, m, survey),
+                **host_report.as_status(survey.hosts.get(m.name) if survey else None),
             }
             for m in view.config.members
         },

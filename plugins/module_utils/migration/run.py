@@ -30,7 +30,7 @@ from ..recovery.checkpoint_file import CheckpointFile, progress
 from ..recovery.model import STARTED
 from ..refusal import Refusal
 from ..replication.facts import read_facts
-from ..server import xa
+from ..server import scheduled_events, xa
 from ..server.executed import executed
 from ..server.read import ACTIVE_PLUGINS, read_state
 from ..server.session import Login, Session, StatementFailed
@@ -196,8 +196,9 @@ def cut_over(migration: Migration, run_id: str) -> dict[str, Any]:
                 reach("migration:fenced")
                 final = _catch_up(source, members, _CUTOVER_STALL)
                 _require_same(source, members, final)
+                disabled = scheduled_events.read_disabled(source, within=WITHIN)
             restored = {**checkpoint.restored, "gtid_executed": str(final), "last_at": time.time(), CUT_OVER: True}
-            checkpoint = file.write(checkpoint, restored=restored)
+            checkpoint = file.write(checkpoint, restored=restored, disabled_events=disabled)
             reach("migration:recorded")
         else:
             # An operator may have opened the source again since the run was interrupted.

@@ -18,7 +18,7 @@ from ..errors import HaError
 from ..group import metadata
 from ..group.state import RECOVERY_PREFIX
 from ..restore.instance import RestoredCopy
-from ..server import accounts, scheduled_events, schema
+from ..server import accounts, event_states, scheduled_events, schema
 from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed, identifier
 from ..server.state import TermRow
 from .local_host import read_peers
@@ -93,7 +93,11 @@ def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> 
         _admit_host_root(session)
         metadata.drop(session, within=_WITHIN)
         change_events = scheduled_events.disable if is_copy else scheduled_events.disable_on_replica
-        _changed, warnings = scheduled_events.keep_disabled(session, checkpoint.disabled_events, within=_WITHIN)
+        recorded = [
+            name for name, each in event_states.read_records(session, within=_WITHIN).items() if not each.enabled
+        ]
+        disabled = (*recorded, *checkpoint.disabled_events)
+        _changed, warnings = scheduled_events.keep_disabled(session, disabled, within=_WITHIN)
         warnings += change_events(session, within=_WITHIN)[1]
         if is_copy:
             warnings += _disconnect_remote_tables(session)

@@ -181,8 +181,10 @@ def first_record(checkpoint: Checkpoint, layout: Layout, primary: ServerState) -
     )
 
 
-def enable_events(local: LocalHost) -> tuple[list[str], list[str]]:
-    """Enable the restored events, if this server is writable. Returns what ``scheduled_events.enable`` does."""
+def enable_events(local: LocalHost, disabled: Sequence[Sequence[str]] = ()) -> tuple[list[str], list[str]]:
+    """On a writable server, enable the events except ``disabled``. Returns what ``scheduled_events.enable`` does."""
     with local.session() as session:
-        writable = read_state(session, within=WITHIN).writable
-        return scheduled_events.enable(session, within=WITHIN) if writable else ([], [])
+        if not read_state(session, within=WITHIN).writable:
+            return [], []
+        _changed, failures = scheduled_events.keep_disabled(session, disabled, within=WITHIN)
+        return ([], failures) if failures else scheduled_events.enable(session, within=WITHIN)

@@ -280,6 +280,8 @@ class StepExecutor:
             else:
                 executed = self._executed(session)
                 self._guard(not executed, session, "it is not empty", executed=str(executed))
+        if step.registered:
+            self._leave_quorum(session, state, situation)
         self._before_restart(step.name)
         clone(
             session,
@@ -295,9 +297,44 @@ class StepExecutor:
         )
         term = situation.term
         primary = situation.observation.by_uuid(term.primary_uuid) if term else None
-        if primary is not None and step.server_uuid in situation.facts_of(primary.name).returns:
+        if primary and not step.registered and step.server_uuid in situation.facts_of(primary.name).returns:
             primary_session = self._pool.session(primary.name)
             schema.mark_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
+
+    def _leave_quorum(self, session: Session, state: ServerState, situation: Situation) -> None:
+        """Reset a registered replica, so that no failover counts it until it has caught up (the claim ``kept``)."""
+        primary = self._primary(situation)
+        self._require_primary_unchanged(self._pool.session(primary.name), primary)
+        self._remove_source(session, state, self._errant(situation))
+
+    def _do_TakeOver(self, step: steps.TakeOver, session: Session, state: ServerState, situation: Situation) -> None:
+        within, stall = self._options.statement, self._options.stall
+        self._do_Disarm(steps.Disarm(step.name, step.server_uuid), session, state, situation)
+        receivers.stop(self._pool, step.name, within=self._options.connect)
+        if state.received - state.stored and state.own_entry:
+            link = self._link(situation, step.name, account_of(self._desired, state))
+            sidecar = dataclasses.replace(link.target, replication_port=state.own_entry.sidecar_port, witness=True)
+            link = dataclasses.replace(link, target=sidecar)
+            receivers.repoint_server(self._pool, state, link, acknowledge=None, within=stall)
+        repoint.start_applier(session, within=within)
+        threads = repoint.wait_executed(session, state.received, within=within, stall=stall)
+        self._still_locked()
+        self._guard(threads.retrieved | threads.executed == state.received, session, "it has received more")
+        self._guard(self._revision(session) == step.row.revision - 1, session, "the membership record changed")
+        self._remove_source(session, state, receivers.no_errant)
+        session.execute("SET GLOBAL super_read_only = OFF", within=within)
+        schema.write_term(session, dataclasses.replace(step.row, run_id=self._run_id), within=within)
+        session.execute("SET GLOBAL super_read_only = ON", within=within)
+
+    def _remove_source(self, session: Session, state: ServerState, errant: receivers.Errant) -> None:
+        within = self._options.statement
+        receivers.stop(self._pool, state.name, within=self._options.connect)
+        # Inside a partly received transaction, the applier stops only after a minute.
+        repoint.stop_applier(session, within=self._options.stall + 60)
+        semi_sync.set_acknowledge(session, False, within=within)
+        if state.receiver:
+            session.execute("RESET REPLICA ALL FOR CHANNEL ''", within=within)
+        receivers.release_sidecar(self._pool, state, errant, within=within)
 
     def _do_Repoint(self, step: steps.Repoint, session: Session, state: ServerState, situation: Situation) -> None:
         receivers.repoint_member(

@@ -14,21 +14,13 @@ from ..server.deadline import Deadline
 from ..server.read import read_log
 from ..server.schema import IS_OUTDATED, SCHEMA, TABLES
 from ..server.session import KNOWS_WITNESSES, PROGRAM, Session, StatementFailed
+from ..server.table_list import SYSTEM, read_tables
+from ..server.unfit_tables import UnfitTables
 from ..topology.withdrawal_queries import read_withdrawals
 from .situation import ServerFacts
 
-_SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
-
-_TABLES = f"""SELECT t.TABLE_SCHEMA AS s, t.TABLE_NAME AS t, t.ENGINE AS engine, c.CONSTRAINT_NAME IS NULL AS keyless,
-        IF(t.ENGINE = 'InnoDB', t.TABLE_ROWS, 0) AS n
-    FROM information_schema.TABLES t LEFT JOIN information_schema.TABLE_CONSTRAINTS c
-        ON c.TABLE_SCHEMA = t.TABLE_SCHEMA AND c.TABLE_NAME = t.TABLE_NAME AND c.CONSTRAINT_TYPE = 'PRIMARY KEY'
-    WHERE t.TABLE_TYPE = 'BASE TABLE' AND t.TABLE_SCHEMA NOT IN {_SYSTEM} AND t.TABLE_SCHEMA <> '{SCHEMA}'
-        AND (c.CONSTRAINT_NAME IS NULL OR t.ENGINE IS NULL OR t.ENGINE <> 'InnoDB')
-    ORDER BY s, t"""
-
 _COUNTS = f"""SELECT
-    (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN {_SYSTEM} AND TABLE_SCHEMA <> '{SCHEMA}')
+    (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN {SYSTEM} AND TABLE_SCHEMA <> '{SCHEMA}')
         AS user_tables,
     (SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = '{SCHEMA}'
         AND TABLE_NAME IN {TABLES}) AS own_tables,
@@ -75,17 +67,15 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
             another_password=witness.execute(session, witness.STATUS, within=within, **options)["another_password"]
         )
     deadline = Deadline(within)
-    if tables:
-        session.execute("SET SESSION information_schema_stats_expiry = 0", within=deadline.left)
-    unfit = session.query(_TABLES, within=deadline.left) if tables else ()
+    unfit = read_tables(session, within=deadline.left) if tables else UnfitTables()
     counts = session.one(_COUNTS, within=deadline.left)
     accounts = session.query(_ACCOUNTS, (prefix, prefix), within=deadline.left)
     dumps = session.query(DUMP_THREADS, (prefix, prefix), within=deadline.left)
     clone = read_progress(session, within=deadline.left)
     cloning = clone.source if clone.source != LOCAL and is_alive(session, clone, within=deadline.left) else ""
     return ServerFacts(
-        without_primary_key={f"{row['s']}.{row['t']}": int(row["n"] or 0) for row in unfit if row["keyless"]},
-        not_innodb=tuple(f"{row['s']}.{row['t']} ({row['engine']})" for row in unfit if row["engine"] != "InnoDB"),
+        without_primary_key=unfit.without_primary_key,
+        not_innodb=unfit.not_innodb,
         user_tables=int(counts["user_tables"]),
         own_schema=int(counts["own_tables"]) == len(TABLES),
         schema_outdated=bool(counts["schema_outdated"]),

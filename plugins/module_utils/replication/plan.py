@@ -12,7 +12,8 @@ acknowledged transaction, and that with n-k+1 receivers stopped fewer than k can
   record.
 * The record is written once k of its semi-sync replicas have everything that the primary had committed. A commit in
   between is harmless: replicas receive in binlog order, so one that has the record has everything before it.
-* The data of a registered semi-sync replica is never overwritten. It is deregistered first.
+* A semi-sync replica is deregistered before its data is overwritten. If the primary cannot commit that, it must be
+  read-only and have all of its own transactions that the replica received.
 * The primary becomes writable last, after semi-sync is enabled and the record is written and acknowledged. Until then
   only the administration account can write.
 * A fenced server (offline_mode) is brought online only while it is read-only, and a replica only once it replicates
@@ -31,12 +32,12 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
+from ..server.unfit_tables import check_engines, table_findings
 from ..topology import reattachment
 from ..topology.durability import availability_risks, format_acknowledgement
-from . import refusals, steps, witness_plan
+from . import last_server, refusals, steps, witness_plan
 from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
 from .steps import Step
-from .tables import check_engines, table_warnings
 
 LAG_ALLOWED = 100
 """Replication lag in transactions. A semi-sync replica that lacks more would delay commits while it catches up."""
@@ -61,6 +62,8 @@ _Stage = Callable[[], Optional[Decision]]
 def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, ``Settled`` if there is none, or a ``Refusal`` with all reasons if the run must stop."""
     desired = apply_out_of_service(witness_plan.with_recorded_witnesses(desired, situation), situation)
+    if way_back := last_server.decide(situation, desired):
+        return way_back
     primary = find_primary(situation, desired)
     reasons = refusals.find_reasons(situation, desired, primary)
     if reasons:
@@ -91,7 +94,7 @@ class Planner:
         members = {m.name: m for m in desired.members}
         self.replicas = [s for s in self.others if s.name in members]
         # Members that are out of service are left unchanged.
-        self.served = [s for s in self.replicas if not members[s.name].out and s.name not in desired.untouched]
+        self.served = [s for s in self.replicas if desired.serves(members[s.name])]
         self.acknowledgers = [s for s in self.served if members[s.name].acknowledges]
 
     def decide(self) -> Decision:
@@ -129,23 +132,26 @@ class Planner:
             raise defect("no membership record")
         registered = [s for s in self.replicas if s.server_uuid in self.registered]
         kept = [s for s in registered if not self._needs_clone(s) and not self._is_leaving(s)]
+        due = [s for s in self.served if s not in self._registered_to_clone()]
         return (
             self._restore_count,
             lambda: self._attach(kept),
             lambda: self._connect(kept, self._k),
             lambda: self._acknowledge(kept),
+            self._clone_registered,
             lambda: self._enable_semi_sync(self._k),
             self._record_after_unacknowledged,
             self._allow_writes,
             self._lower_k,
             lambda: None if self._replacement_comes_first() else self._shrink(),
             self._lock_out_unregistered,
-            lambda: self._attach(self.served, last=True),
-            lambda: self._connect(self.served, len(self.served)),
+            lambda: self._attach(due, last=True),
+            lambda: self._connect(due, len(due)),
             lambda: self._lift_fences(self.served),
             lambda: self._set_delays(self.served),
             self._grow,
             self._shrink,
+            lambda: self._attach(self._registered_to_clone()),
             self._raise_k,
             self._update_description,
             lambda: self._apply_sidecar_record(kept),
@@ -400,6 +406,8 @@ class Planner:
         errant_gtids = self._errant(state)
         if errant_gtids or state.witness:
             return str(errant_gtids) or None
+        if state.name in self.desired.rebuild:
+            return "all its data"
         returned = self.situation.facts_of(self.primary.name).returns.get(state.server_uuid)
         if returned in (DIFFERENT, TO_BE_CLONED, PENDING) and state.name in self.desired.expendable:
             return "rewound data that was not verified against the primary"
@@ -420,17 +428,37 @@ class Planner:
         """Return whether the server will be overwritten. If it is registered, it must be deregistered first."""
         return self._data_to_overwrite(state) is not None
 
-    def _clone(self, state: ServerState, wipes: str) -> Decision:
-        if state.server_uuid in self.registered:
+    def _registered_to_clone(self) -> list[ServerState]:
+        servers = (s for s in self.acknowledgers if s.server_uuid in self.registered and not s.witness)
+        return sorted(filter(self._needs_clone, servers), key=self._acknowledging)
+
+    def _clone_registered(self) -> Optional[Decision]:
+        """Clone a semi-sync replica without which the primary cannot commit, and so cannot deregister it."""
+        own, waiting = self.primary, self._registered_to_clone()
+        if self.term is None or not waiting:
+            return None
+        state, active = waiting[0], self._active()
+        if len(active) - (state in active) >= self._k or (own.writable and len(active) >= self._k):
+            return None
+        if len(active) >= self._k and len(self.acknowledgers) > self._k:
+            return None  # another replica can take its place first
+        if len([s for s in self.acknowledgers if s.server_uuid in self.registered]) < self._k:
+            return None  # no clone would let the primary commit
+        refusal = refusals.check_clone_of_registered(self.situation, self.term, state, own, [s.name for s in waiting])
+        return Refusal((refusal,)) if refusal else self._clone(state, self._data_to_overwrite(state) or "", True)
+
+    def _clone(self, state: ServerState, wipes: str, registered: bool = False) -> Decision:
+        if state.server_uuid in self.registered and not registered:
             return self._too_few_replicas(
                 f"{state.name} must be cloned, but cannot be removed from the membership record",
-                "Add another semi-sync replica first. The last ones cannot be overwritten.",
+                "Bring back or add another semi-sync replica first. Or accept an outage until the clone ends: run"
+                f" mysql-ha pause, and SET GLOBAL super_read_only = ON on {self.primary.name}. Then run again.",
             )
         attached = [s for s in self.served if self._replicates_from_primary(s)]
         acknowledging = [s for s in attached if self._acknowledging(s) and s.server_uuid in self.registered]
         spare = self.term is None or len(acknowledging) > self._k
         donors = donors_in_order(
-            [s for s in attached if s.name != state.name and not s.witness],
+            [s for s in attached if not s.witness and not self._needs_clone(s)],
             {s.name for s in acknowledging},
             self.primary,
             spare=spare,
@@ -443,7 +471,7 @@ class Planner:
             clone_active={s.name for s in (state, self.primary, *donors) if facts(s.name).clone_active},
         )
         if isinstance(donor, Reason):
-            if not wipes and not self.primary.purged:
+            if not (wipes or registered or self.primary.purged):
                 return self._replay(state)
             return Refusal((donor,))
         if engines := tuple(check_engines(facts(self.primary.name))):
@@ -459,6 +487,7 @@ class Planner:
             member.host,
             member.replication_port,
             wipes,
+            registered,
         )
 
     def _replay(self, state: ServerState) -> Decision:
@@ -614,6 +643,10 @@ class Planner:
             # An unreachable replica that is still desired stays, unless another server now answers under its name.
             if member.name in self.situation.observation.silent and self._wants_acknowledger(member.name):
                 stay.add(uuid)
+        # Where several need a clone, enough of them go on acknowledging until the others are back.
+        for state in reversed(self._registered_to_clone()):
+            if self._acknowledging(state) and len(self._active(stay)) < self._k:
+                stay.add(state.server_uuid)
         return self._record_without(
             stay, f"without {', '.join(m.name for u, m in self.registered.items() if u not in stay)}"
         )
@@ -802,7 +835,7 @@ class Planner:
             yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, but is configured not to be promoted. Switch over, then run again"
-        yield from table_warnings(self.situation.facts_of(self.primary.name))
+        yield from (f"{text}." for _code, text in table_findings(self.situation.facts_of(self.primary.name)))
         yield from witness_plan.warnings(self.served, self.primary, can_begin=self._base() is not None)
         for state in self.served:
             if self._has_manual_delay(state):

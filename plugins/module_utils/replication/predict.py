@@ -33,8 +33,15 @@ def plan(
         if isinstance(decision, (Settled, Refusal)):
             return tuple(taken), decision, situation
         taken.append(decision)
-        situation = predict_step(situation, desired, decision)
+        situation, desired = predict_step(situation, desired, decision), remaining(desired, decision)
     raise AssertionError(f"no end after {MAX_STEPS} steps; the last ones: {taken[-3:]}")
+
+
+def remaining(desired: DesiredState, step: Step) -> DesiredState:
+    """Return what is desired after a step. No state shows that a server was rebuilt."""
+    if not isinstance(step, steps.Clone):
+        return desired
+    return dataclasses.replace(desired, rebuild=desired.rebuild - {step.name})
 
 
 def predict_step(situation: Situation, desired: DesiredState, step: Step) -> Situation:
@@ -126,6 +133,10 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
             term=donor.term,
             semi_sync=_semi(state, replica_enabled=False, replica_active=False),
         )
+    if isinstance(step, steps.TakeOver):
+        semi = _semi(state, source_enabled=False, replica_enabled=False, replica_active=False)
+        detached = change(state, receiver=None, applier=None, channels=(), semi_sync=semi)
+        return change(detached, term=step.row, executed=state.received)
     if isinstance(step, steps.Repoint):
         return _repointed(situation, desired, step, state)
     if isinstance(step, (steps.SetDelay, steps.SetAside)):

@@ -14,13 +14,13 @@ from ..refusal import Reason
 from ..server import settings
 from ..server.applier_errors import advise_on_applier
 from ..server.dialect import MAX_COPIES, version_tuple
-from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
-from ..topology import diagnose, durability, lineage
+from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState, TermRow
+from ..server.unfit_tables import check_engines
+from ..topology import diagnose, durability, lineage, reattachment
 from ..topology.unreplicated import LOAD_THE_DUMP
 from ..topology.withdrawal import check_given_up
 from . import witness_plan
 from .situation import DesiredState, Primary, Situation, account_of
-from .tables import check_engines
 
 LONGEST_DELAY = 2**31 - 1
 """The maximum of SOURCE_DELAY, in seconds."""
@@ -40,12 +40,13 @@ def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[
         state = situation.state(primary.name)
         if state is None:
             raise AssertionError("the primary was found among the states")
+        reasons += _rebuilds(situation, desired, primary)
         reasons += _candidates(situation, desired, primary)
         reasons += _disaster_levels(situation, desired, primary)
         reasons += _data(situation, desired, primary)
         for member in desired.members:
             seen = situation.state(member.name)
-            if seen is not None and not member.out and member.name not in desired.untouched:
+            if seen is not None and desired.serves(member):
                 reasons += check_server(situation, desired, member, seen)
                 if seen.server_uuid != primary.server_uuid:
                     reasons += check_replica(situation, desired, seen, state)
@@ -96,6 +97,51 @@ def _delays(desired: DesiredState) -> Iterator[Reason]:
                 "Set acknowledges (mysql_ha_acknowledges) to false for it, or remove the delay.",
                 member=member.name,
             )
+
+
+def _rebuilds(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
+    for member in (each for each in desired.members if each.name in desired.rebuild):
+        name, silent = member.name, situation.observation.silent.get(member.name)
+        if name == primary.name:
+            how = "Run the playbook lossless.mysql_ha.switchover first."
+            yield _reason("member_is_primary", f"cannot rebuild {name}: it is the primary", how, member=name)
+        elif silent:
+            how = f"{silent.next_step} If mysqld cannot start, move its data directory away, and run site."
+            yield _reason("member_does_not_answer", f"cannot rebuild {silent.message}", how, member=name)
+        elif member.witness:
+            yield _reason("unknown_expendable", f"{name} is a witness", "Name a database server.", member=name)
+
+
+def check_clone_of_registered(
+    situation: Situation, term: TermRow, state: ServerState, primary: ServerState, names: Sequence[str]
+) -> Optional[Reason]:
+    """Check that the primary has all that this replica may have acknowledged, and can be its donor.
+
+    ``_primary_quorum`` has compared a read-only primary's own transactions.
+    """
+    doubt = reattachment.doubt(state.server_uuid, term, primary, situation.observation.states.values(), locked=True)
+    if foreign := reattachment.of_other_primaries(state, term, primary):
+        doubt = f"it has received {foreign}, which {primary.name} lacks"
+    silent = [m.name for m in term.acknowledgers if m.name in situation.observation.silent]
+    if silent and state.term is None:
+        doubt = f"it has no membership record left, and {', '.join(silent)} cannot be asked"
+    if doubt:
+        message = f"cannot clone {state.name}, which may have taken part in a failover from {primary.name}: {doubt}"
+        return _reason("primary_in_doubt", message, "Bring the other semi-sync replicas back.", member=state.name)
+    return check_not_blocked(primary, names)
+
+
+def check_not_blocked(primary: ServerState, names: Sequence[str]) -> Optional[Reason]:
+    """Check that a primary without enough replicas can be the donor of these."""
+    if primary.writable or primary.semi_sync.wait_sessions:
+        return _reason(
+            "primary_must_restart",
+            f"writes on {primary.name} are blocked until a replica is cloned, and a clone waits for blocked commits",
+            f"This restarts {primary.name} read-only, and then clones: {lineage.rebuild_command(*names)}",
+            primary=primary.name,
+            members=list(names),
+        )
+    return None
 
 
 def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
@@ -504,8 +550,7 @@ def check_replica(
             f"{state.name} lacks {gap}, which {primary.name} has purged from its binlogs",
             f"{LOAD_THE_DUMP}."
             f" Otherwise list {state.name} in expendable (mysql_ha_expendable) to replace its data with a clone,"
-            " or run:"
-            f" {lineage.rejoin_command(state.name)}",
+            f" or run: {lineage.rebuild_command(*_lacking_purged(situation, desired, primary))}",
             member=state.name,
             gtids=str(gap),
         )
@@ -520,6 +565,11 @@ def check_replica(
             errno=broken.error_number,
             error=error,
         )
+
+
+def _lacking_purged(situation: Situation, desired: DesiredState, primary: ServerState) -> list[str]:
+    states = (situation.state(each.name) for each in desired.members if not each.witness)
+    return [state.name for state in states if state and primary.purged - state.stored]
 
 
 def unlogged_tables(situation: Situation, state: ServerState) -> int:

@@ -16,14 +16,14 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..refusal import Refusal
-from ..server import accounts, settings
+from ..server import accounts, differing_tables, settings
 from ..server.locks import Locks
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import ON, WITNESS, Member, NoAnswer, Observation, ServerState
 from ..topology import durability
 from ..topology.observe import Members
 from ..topology.primary_watch import yielding
-from . import predict, witness_plan
+from . import predict, steps, witness_plan
 from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts, read_outdated_services
 from .plan import Decide, Settled, next_step
@@ -94,12 +94,17 @@ def converge(
     :raises HaError: the run was refused, with all reasons in the evidence; or a step failed, and the next run continues
         from there.
     """
+    if desired.rebuild:
+        # The faults of other servers outside the quorum must not stop it.
+        desired = dataclasses.replace(desired, untouched=desired.untouched | (desired.names - desired.expendable))
     reader = _SituationReader(
         members, login, desired, options, connect_timeout, tables=decide is None, logins=logins, silent=silent
     )
     decide = decide or next_step
     try:
         before = reader.read_situation()
+        differing = {name for name, state in before.observation.states.items() if state.differs}
+        desired = dataclasses.replace(desired, rebuild=desired.rebuild | (desired.expendable & differing))
         planned, end, predicted = predict.plan(before, desired, decide)
         if not planned and isinstance(end, Refusal):
             raise end.as_error()
@@ -145,6 +150,9 @@ def _execute_steps(
             if isinstance(decision, Refusal):
                 raise decision.as_error()
             if isinstance(decision, Settled):
+                for step in (each for each in seen if isinstance(each, steps.Clone)):
+                    primary = reader.pool.session(decision.primary)
+                    differing_tables.forget_server(primary, step.server_uuid, within=options.statement)
                 return Report(
                     bool(done),
                     decision.primary,
@@ -173,6 +181,7 @@ def _execute_steps(
                 still_locked=locked.check,
             )
             procedure.do(decision, situation)
+            desired = predict.remaining(desired, decision)
             done.append(_as_dict(decision, time.monotonic() - started))
     except HaError as error:
         raise _with_steps(error, done) from error

@@ -9,6 +9,7 @@ from typing import Mapping, Optional
 from ..gtid import EMPTY, GtidSet
 from ..server.accounts import replication_user
 from ..server.state import Member, Observation, ServerState, TermRow
+from ..server.unfit_tables import UnfitTables
 from ..topology.diagnose import primary_of_record
 from ..topology.withdrawal import Withdrawal
 
@@ -21,6 +22,8 @@ class DesiredState:
     * ``primary``: used only if nothing identifies a primary.
     * ``survive``: the disaster levels that must be survived without data loss.
     * ``expendable``: servers whose data may be overwritten.
+    * ``rebuild``: expendable servers that are yet to be cloned in this run, whatever their state.
+    * ``accepted_by``: the operator who accepts a possible data loss: see ``last_server``.
     * ``given_up``: acknowledged transactions whose loss an operator accepts. Only a rejoin sets and records that.
     * ``ca``: a path on the replicas.
     * ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
@@ -42,20 +45,25 @@ class DesiredState:
     lists_witnesses: bool = False
     sidecar_port: int = 0
     given_up: GtidSet = EMPTY
+    rebuild: frozenset[str] = frozenset()
+    accepted_by: str = ""
 
     @property
     def names(self) -> frozenset[str]:
         return frozenset(m.name for m in self.members)
+
+    def serves(self, member: Member) -> bool:
+        """Return whether the run may change this member."""
+        return member.name in self.rebuild or not (member.out or member.name in self.untouched)
 
     def member(self, name: str) -> Optional[Member]:
         return next((m for m in self.members if m.name == name), None)
 
 
 @dataclasses.dataclass(frozen=True)
-class ServerFacts:
+class ServerFacts(UnfitTables):
     """The facts that are read from a server in addition to its state.
 
-    * ``not_innodb``: tables, as ``schema.table``. ``without_primary_key``: likewise, with the estimated row count.
     * ``user_tables``: the number of application tables.
     * ``own_schema``: the tables of ``lossless_ha`` exist. ``schema_outdated``: they are of an earlier release.
     * ``replication_accounts``: the accounts with the replication prefix, and whether each is locked.
@@ -73,8 +81,6 @@ class ServerFacts:
     * ``withdrawals``: the withdrawn proofs.
     """
 
-    without_primary_key: Mapping[str, int] = dataclasses.field(default_factory=dict)
-    not_innodb: tuple[str, ...] = ()
     user_tables: int = 0
     own_schema: bool = False
     schema_outdated: bool = False

@@ -92,7 +92,10 @@ class Readmit:
 
 @dataclasses.dataclass(frozen=True)
 class Clone:
-    """Replace a server's data with a donor's. ``wipes`` describes what is overwritten; "" for an empty server."""
+    """Replace a server's data with a donor's. ``wipes`` describes what is overwritten; "" for an empty server.
+
+    ``registered``: it is still in the membership record, which the primary cannot change without it.
+    """
 
     name: str
     server_uuid: str
@@ -101,11 +104,25 @@ class Clone:
     donor_host: str
     donor_port: int
     wipes: str = ""
+    registered: bool = False
 
     @property
     def sentence(self) -> str:
         lost = f", overwriting {self.wipes} (it is listed in expendable)" if self.wipes else ""
         return f"clone {self.name} from {self.donor}{lost}"
+
+
+@dataclasses.dataclass(frozen=True)
+class TakeOver:
+    """Make a surviving server the primary of a new term, without acknowledgement. It stays read-only."""
+
+    name: str
+    server_uuid: str
+    row: TermRow
+
+    @property
+    def sentence(self) -> str:
+        return f"make {self.name} the primary of term {self.row.term}, unproven, and register the empty servers"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -333,6 +350,7 @@ Step = Union[
     LockOut,
     Readmit,
     Clone,
+    TakeOver,
     Repoint,
     ResetWitness,
     SetDelay,

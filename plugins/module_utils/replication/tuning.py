@@ -21,15 +21,17 @@ from ..server.session import Login
 from ..server.state import ON, Member
 from . import repoint
 
-WORKERS = "replica_parallel_workers"
-ONLINE = (WORKERS, "innodb_io_capacity_max", "innodb_io_capacity", "max_binlog_size")
+WORKERS, COMPRESSION = "replica_parallel_workers", "binlog_transaction_compression"
+ONLINE = (WORKERS, COMPRESSION, "innodb_io_capacity_max", "innodb_io_capacity", "max_binlog_size")
 LOCAL = "this server"
 _WITHIN, _STALLED_AFTER = 30.0, 60.0
 _PERSISTED = "SELECT LOWER(VARIABLE_NAME) AS name FROM performance_schema.persisted_variables"
 
 
 def online_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, int]:
-    return {name: int(new[name]) for name in ONLINE if new.get(name, "").isdecimal() and new[name] != old.get(name)}
+    changed = {name: new[name] for name in ONLINE if name in new and new[name] != old.get(name)}
+    numbers = {name: {"ON": "1", "OFF": "0"}.get(value.upper(), value) for name, value in changed.items()}
+    return {name: int(value) for name, value in numbers.items() if value.isdecimal()}
 
 
 def tune(pool: Pool, cluster: str, path: str, text: str) -> list[str]:
@@ -45,7 +47,7 @@ def tune(pool: Pool, cluster: str, path: str, text: str) -> list[str]:
     # Twice, because InnoDB keeps each I/O capacity on its side of the other one.
     for name, value in [*wanted.items()] * 2:
         session.execute(f"SET GLOBAL {name} = %s", (value,), within=_WITHIN)
-    if WORKERS in wanted:
+    if WORKERS in wanted or COMPRESSION in wanted:
         _restart_applier(pool, cluster)
     if changes and new == {**old, **{name: new[name] for name in changes}}:
         _replace_keeping_time(path, text)

@@ -7,7 +7,7 @@ import contextlib
 from typing import Sequence
 
 from ..errors import HaError
-from ..server.accounts import METADATA
+from ..server.accounts import METADATA, ROUTER_CERTIFICATE
 from ..server.dialect import version_tuple
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import Member
@@ -79,3 +79,11 @@ def unregister(cluster: Cluster, login: Login, sidecar: Sidecar) -> None:
             statement = f"DELETE FROM {METADATA}.router_stats WHERE router_id IN (SELECT router_id {_OWN})"
             session.execute(statement, own, within=_WITHIN)
         session.execute(f"DELETE {_OWN}", own, within=_WITHIN)
+
+
+def record_certificate(cluster: Cluster, login: Login, sidecar: Sidecar, expiry: float) -> None:
+    """Store when its certificate expires, for the primary's audit: no other host can connect to a sidecar."""
+    attributes = f"JSON_SET(IFNULL(attributes, '{{}}'), '$.{ROUTER_CERTIFICATE}', %s)"
+    with connect(cluster.primary, login, _WITHIN) as session:
+        statement = f"UPDATE {METADATA}.routers SET attributes = {attributes} WHERE address = %s AND router_name = %s"
+        session.execute(statement, (int(expiry), sidecar.report_host, sidecar.name), within=_WITHIN)

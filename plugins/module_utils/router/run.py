@@ -15,6 +15,7 @@ import urllib.parse
 from typing import Any, Callable, Sequence
 
 from .. import durable_file
+from ..certificates import openssl
 from ..errors import HaError
 from ..refusal import Refusal
 from ..server.dialect import version_tuple
@@ -68,6 +69,9 @@ def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool)
         durable_file.replace(record, json.dumps({**values, "ca": login.ca if sidecar.tls_cert else ""})).close()
     newest = max(map(_changed_at, (config, program, login.ca, sidecar.tls_cert)))
     restart = bool(why) or newest > _changed_at(os.path.join(sidecar.directory, PID))
+    if restart and sidecar.tls_cert and not check_only:
+        with open(sidecar.tls_cert, encoding="utf-8") as file:
+            cluster.record_certificate(seen, login, sidecar, openssl.expiry(file.read()))
     return {"bootstrapped": why, "restart": restart, "endpoints": endpoints, "version": ".".join(map(str, release))}
 
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Iterator, Optional, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 from ..errors import HaError
 from . import accounts, dialect, schema
@@ -140,6 +140,70 @@ _DIFF_LINES = {
 """The line that the diff shows for each of these changes."""
 
 
+def would_hang(session: Session, local: Login, *, dry: bool, within: float) -> bool:
+    """Return whether a commit would block because semi-sync replicas are missing."""
+    rows = session.query(_SEMI_SYNC, within=within)
+    values = {str(row["name"]): str(row["value"]) for row in rows}
+    names = dialect.probe(session.version, values)
+
+    def value(name: str) -> str:
+        return values.get(names.semi_sync_variable(f"rpl_semi_sync_source_{name}"), "0")
+
+    if value("enabled") != "ON":
+        return False
+    missing = int(value("clients")) < int(value("wait_for_replica_count"))
+    return missing or not (dry or _acknowledged(session, local, within))
+
+
+def _acknowledged(session: Session, local: Login, within: float) -> bool:
+    """Return whether a heartbeat commit, which blocks no logins, is acknowledged.
+
+    The server counts a disconnected replica until it has something to send to it (8.0: until the send fails).
+    """
+    try:
+        row = session.one(schema.SELECT_OWN_TERM, within=within)
+    except StatementFailed as error:
+        if error.errno in schema.MISSING_TABLE_ERRORS:
+            return True
+        raise
+    if not row:
+        return True
+    # Use a separate session, because a commit that times out loses its connection.
+    session = Session.connect("this server", "localhost", 0, local, within=within)
+    try:
+        schema.write_heartbeat(session, int(row["term"]), within=min(within, _ACKNOWLEDGED_WITHIN))
+    except StatementFailed as error:
+        if error.code != "deadline_exceeded" and error.errno != _ROW_IS_LOCKED:
+            raise
+        return False
+    finally:
+        session.close()
+    return True
+
+
+def readiness(session: Session, local: Login, *, dry: bool, within: float) -> dict[str, Any]:
+    """Return whether this is the one server on which to change accounts, and whether that would block all logins."""
+    facts = session.one(f"{_FACTS}, SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS user", within=within)
+    primary = choose_route(super_read_only=bool(int(facts["super_read_only"])), follows=facts["channels"] > 0) == LOGGED
+    blocked = primary and would_hang(session, local, dry=dry, within=within)
+    return {"primary": primary, "blocked": blocked, "user": facts["user"], "tls": _tls_requirements(session, within)}
+
+
+def _tls_requirements(session: Session, within: float) -> dict[str, dict[str, Optional[str]]]:
+    """Return each account's REQUIRE clause as ``tls_requires`` of community.mysql, which drops it when omitted."""
+    rows = session.query(
+        "SELECT CONCAT(User, '@', Host) AS name, ssl_type AS kind, CAST(ssl_cipher AS CHAR) AS `CIPHER`,"
+        " CAST(x509_issuer AS CHAR) AS `ISSUER`, CAST(x509_subject AS CHAR) AS `SUBJECT`"
+        " FROM mysql.user WHERE ssl_type <> ''",
+        within=within,
+    )
+    return {
+        row["name"]: {key: row[key] for key in ("CIPHER", "ISSUER", "SUBJECT") if row[key]}
+        or {"SSL" if row["kind"] == "ANY" else "X509": None}
+        for row in rows
+    }
+
+
 class _Change:
     """The convergence of one account on one server."""
 
@@ -175,7 +239,11 @@ class _Change:
         password_status = self._test_password(finding)
         changes = finding.changes(password_status == WRONG)
         discards = finding.two_passwords and bool(self._password) and not self._keep_old
-        if via == LOGGED and (changes or finding.not_logged or discards) and self._would_hang():
+        if (
+            via == LOGGED
+            and (changes or finding.not_logged or discards)
+            and would_hang(self._session, self._local, dry=self._dry, within=self._within)
+        ):
             via = UNLOGGED
         # A new server has no transactions, and will get the account again from its source.
         log_later = via == UNLOGGED and bool(int(self._facts["used"]))
@@ -257,45 +325,6 @@ class _Change:
             if error.errno != accounts.BLOCKED:
                 raise
             return _TRY_AGAIN
-
-    def _would_hang(self) -> bool:
-        """Return whether a commit would block because semi-sync replicas are missing."""
-        rows = self._session.query(_SEMI_SYNC, within=self._within)
-        values = {str(row["name"]): str(row["value"]) for row in rows}
-        names = dialect.probe(self._session.version, values)
-
-        def value(name: str) -> str:
-            return values.get(names.semi_sync_variable(f"rpl_semi_sync_source_{name}"), "0")
-
-        if value("enabled") != "ON":
-            return False
-        missing = int(value("clients")) < int(value("wait_for_replica_count"))
-        return missing or not (self._dry or self._acknowledged())
-
-    def _acknowledged(self) -> bool:
-        """Return whether a heartbeat commit, which blocks no logins, is acknowledged.
-
-        The server counts a disconnected replica until it has something to send to it (8.0: until the send fails).
-        """
-        try:
-            row = self._session.one(schema.SELECT_OWN_TERM, within=self._within)
-        except StatementFailed as error:
-            if error.errno in schema.MISSING_TABLE_ERRORS:
-                return True
-            raise
-        if not row:
-            return True
-        # Use a separate session, because a commit that times out loses its connection.
-        session = Session.connect("this server", "localhost", 0, self._local, within=self._within)
-        try:
-            schema.write_heartbeat(session, int(row["term"]), within=min(self._within, _ACKNOWLEDGED_WITHIN))
-        except StatementFailed as error:
-            if error.code != "deadline_exceeded" and error.errno != _ROW_IS_LOCKED:
-                raise
-            return False
-        finally:
-            session.close()
-        return True
 
     # --- diff output -------------------------------------------------------------------------------------------------
     def _before(self, finding: AccountState) -> str:

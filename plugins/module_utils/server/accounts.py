@@ -32,6 +32,8 @@ DUTIES = (
 )
 
 METADATA = "mysql_innodb_cluster_metadata"
+ROUTER_CERTIFICATE = "lossless_certificate_expiry"
+"""The attribute of a Router in that schema that says when its certificate expires."""
 
 SET_DEFINER = "{set definer}"
 """Placeholder for ``Dialect.set_definer_privilege``."""
@@ -68,7 +70,10 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         ("SELECT", "performance_schema.*"),
         ("SELECT", f"{SCHEMA}.*"),
     ),
-    RECONCILE: (("SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN", "*.*"),),
+    RECONCILE: (
+        ("SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN", "*.*"),
+        ("CREATE, INSERT, DELETE", f"{SCHEMA}.differing_table"),
+    ),
     KEEPER: (
         ("REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN", "*.*"),
         ("SELECT", "performance_schema.*"),
@@ -104,7 +109,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
     DRILL: (("SELECT, INSERT, UPDATE, CREATE, ALTER, INDEX, DROP", "lossless_drill.*"),),
     GROUP: (
         (
-            "PROCESS, RELOAD, REFERENCES, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN"
+            "PROCESS, RELOAD, REFERENCES, EVENT, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN"
             ", GROUP_REPLICATION_ADMIN, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN"
             ", SERVICE_CONNECTION_ADMIN, BACKUP_ADMIN, CLONE_ADMIN, XA_RECOVER_ADMIN",
             "*.*",
@@ -112,7 +117,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         ("SELECT", "performance_schema.*"),
         ("SELECT", "mysql.*"),
         ("INSERT", "mysql.plugin"),
-        ("SELECT, INSERT, UPDATE", f"{SCHEMA}.*"),
+        ("SELECT, INSERT, UPDATE, DELETE", f"{SCHEMA}.*"),
         ("ALL", f"{METADATA}.*"),
     ),
     RECOVERY: (("REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN, GROUP_REPLICATION_STREAM", "*.*"),),
@@ -498,7 +503,7 @@ class _Writer:
         self._execute(f"REVOKE {privileges} ON {_quoted(subject)} FROM {self._name}")
 
     def grant(self, privileges: str, subject: str) -> None:
-        if subject.endswith(".*") or subject.startswith("performance_schema."):
+        if subject.endswith(".*") or subject.startswith("performance_schema.") or "CREATE" in _privileges(privileges):
             self._execute(f"GRANT {privileges} ON {_quoted(subject)} TO {self._name}")
             return
         # A grant on a table that does not exist yet must include CREATE, which is then revoked. If the run stops in

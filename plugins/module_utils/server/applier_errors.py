@@ -16,5 +16,5 @@ def advise_on_applier(name: str, number: int) -> str:
         )
     return (
         "Find out why its data differs; no transaction is skipped. If its data may be overwritten, list"
-        f" {name} in expendable (mysql_ha_expendable)."
+        f" {name} in expendable (mysql_ha_expendable), or run the playbook lossless.mysql_ha.rebuild."
     )

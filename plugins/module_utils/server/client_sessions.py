@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 
 from . import processlist_query
-from .session import Row, Session, StatementFailed
+from .session import LOCAL_USER, PROGRAM, Row, Session, StatementFailed
 
 ENDED, GONE, REFUSED = "ended", "gone", "refused"
 """Results of killing a session: it was killed, it no longer existed, or this account lacks the privilege."""
@@ -18,13 +18,19 @@ INTERNAL_USERS = frozenset(
     {"system user", "event_scheduler", "unauthenticated user", "mysql.session", "mysql.sys", "mysql.infoschema"}
 )
 
+HOUSEKEEPING = f"{PROGRAM} housekeeping"
+"""The program name of the keeper's root sessions, which are no clients."""
+
 # Dump threads are excluded, because they may still deliver an acknowledgement. Only the old process list shows that a
 # session was killed: performance_schema reports Query for as long as its commit waits (seen on 9.7.4).
-_CLIENTS = """SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, {killed} AS killed
-    FROM performance_schema.threads t {join}
+_CLIENTS = f"""SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, {{killed}} AS killed
+    FROM performance_schema.threads t {{join}}
     WHERE t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_ID IS NOT NULL AND t.PROCESSLIST_ID <> CONNECTION_ID()
     AND t.PROCESSLIST_USER IS NOT NULL AND t.NAME NOT LIKE 'thread/sql/event%'
-    AND COALESCE(t.PROCESSLIST_COMMAND, '') NOT IN ('Binlog Dump', 'Binlog Dump GTID', 'Daemon')"""
+    AND COALESCE(t.PROCESSLIST_COMMAND, '') NOT IN ('Binlog Dump', 'Binlog Dump GTID', 'Daemon')
+    AND NOT (t.PROCESSLIST_USER IN ('root', '{LOCAL_USER}') AND t.PROCESSLIST_HOST <=> 'localhost' AND EXISTS (
+        SELECT 1 FROM performance_schema.session_connect_attrs a
+        WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_VALUE = '{HOUSEKEEPING}'))"""
 _WITH_KILLED = _CLIENTS.format(
     killed="COALESCE(p.COMMAND = 'Killed', 0)",
     join="LEFT JOIN information_schema.PROCESSLIST p ON p.ID = t.PROCESSLIST_ID",

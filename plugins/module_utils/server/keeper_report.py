@@ -33,12 +33,12 @@ Reports = Mapping[str, Optional[tuple[Problem, ...]]]
 """By member name; None where no keeper reports."""
 
 
-def publish(session: Session, problems: Sequence[Problem], *, within: float) -> None:
-    """Replace the report in this session."""
+def publish(session: Session, problems: Sequence[Problem], *, within: float, warns: bool = False) -> None:
+    """Replace the report in this session. ``warns``: the host report has a warning."""
     text = json.dumps([dataclasses.asdict(problem) for problem in problems])
     session.execute(f"SET @{VARIABLE} = %s", (text,), within=within)
     take = f"IS_USED_LOCK('{OK_LOCK}') <=> CONNECTION_ID() OR GET_LOCK('{OK_LOCK}', 0)"
-    session.execute(f"DO RELEASE_LOCK('{OK_LOCK}')" if problems else f"DO {take}", within=within)
+    session.execute(f"DO RELEASE_LOCK('{OK_LOCK}')" if problems or warns else f"DO {take}", within=within)
 
 
 def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:

@@ -23,7 +23,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import keyring, local_account
+from . import account_change, keyring, local_account
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
@@ -38,6 +38,7 @@ RUNTIME = frozenset(
         "read_only",
         "super_read_only",
         "offline_mode",
+        "binlog_transaction_compression",
         "rpl_semi_sync_source_enabled",
         "rpl_semi_sync_replica_enabled",
         "rpl_semi_sync_source_wait_for_replica_count",
@@ -250,13 +251,13 @@ def _connect(login: Login, timeout: float) -> Session:
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser = argparse.ArgumentParser(description="Inspect or manage the MySQL server on this host.")
-    parser.add_argument("command", choices=["adopt", "status", "resume", "online", "reload-tls"])
+    parser.add_argument("command", choices=["adopt", "status", "resume", "online", "reload-tls", "account-readiness"])
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
     parser.add_argument("--user", default="root")
     parser.add_argument("--config", default="")
     parser.add_argument("--acknowledgement", choices=ACKNOWLEDGEMENTS, default="disk")
     parser.add_argument("--keyring-file", default="")
-    parser.add_argument("--check", action="store_true", help="dry run of adopt: only report whether it would work")
+    parser.add_argument("--check", action="store_true", help="dry run: change and commit nothing")
     parser.add_argument("--acknowledge", action="store_true")
     parser.add_argument("--within", type=float, default=30.0)
     args = parser.parse_args(arguments)
@@ -281,6 +282,8 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             answer = _status(session, args)
         elif args.command == "resume":
             answer = resume(session, acknowledge=args.acknowledge, within=args.within)
+        elif args.command == "account-readiness":
+            answer = account_change.readiness(session, login, dry=args.check, within=args.within)
         elif args.command == "online":
             answer = online(session, within=args.within)
         else:

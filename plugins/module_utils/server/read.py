@@ -10,7 +10,7 @@ import time
 from typing import Any, Mapping
 
 from ..gtid import GtidSet
-from . import dialect, out_of_band_heartbeat, receiver_checkpoint, schema, settings, witness
+from . import dialect, host_report, out_of_band_heartbeat, receiver_checkpoint, schema, settings, witness
 from .deadline import Deadline
 from .session import Row, Session, Statement, StatementFailed
 from .state import Applier, Receiver, SemiSync, ServerState
@@ -64,7 +64,9 @@ _CONNECTION = """SELECT SERVICE_STATE AS state, RECEIVED_TRANSACTION_SET AS retr
     FROM performance_schema.replication_connection_status s
     JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = ''"""
-KEEPER_VARIABLES = out_of_band_heartbeat.select_variables(out_of_band_heartbeat.VARIABLE, receiver_checkpoint.VARIABLE)
+KEEPER_VARIABLES = out_of_band_heartbeat.select_variables(
+    out_of_band_heartbeat.VARIABLE, receiver_checkpoint.VARIABLE, host_report.VARIABLE
+)
 
 
 def read_state(session: Session, *, within: float) -> ServerState:
@@ -109,6 +111,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
         settings={name: value for name, value in values.items() if name not in (*_IDENTITY, *_GTIDS)},
         asked_at=started,
         answered_at=time.monotonic(),
+        host_report=host_report.find(texts),
     )
     return receiver_checkpoint.with_published(state, texts)
 

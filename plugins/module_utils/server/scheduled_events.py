@@ -32,14 +32,6 @@ def enable_named(session: Session, names: Iterable[Name], *, within: float) -> t
     return _alter(session, [row for row in rows if (row["s"], row["e"]) in wanted], "ENABLE", within)
 
 
-def read_statuses(session: Session, *, within: float) -> dict[Name, str]:
-    """Return the status of every event."""
-    rows = session.query(
-        "SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, STATUS AS status FROM information_schema.EVENTS", within=within
-    )
-    return {(str(row["s"]), str(row["e"])): str(row["status"]) for row in rows}
-
-
 def disable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
     """Disable every event, so that no promotion enables it either. Returns what ``enable`` does."""
     return _alter(session, _events(session, (*ENABLED, *REPLICATED), within), "DISABLE", within)

@@ -11,9 +11,9 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
-from .session import Session, StatementFailed, get_dialect
+from .session import Row, Session, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 
 SCHEMA = "lossless_ha"
@@ -241,14 +241,25 @@ _SELECT_REJOIN_STATES = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER B
 MISSING_TABLE_ERRORS = frozenset({1049, 1146})
 
 
-def read_rejoin_states(session: Session, *, within: float) -> dict[str, str]:
-    """Return the state of each server's last rejoin by server_uuid; empty if the table does not exist yet."""
+def query_if_exists(session: Session, sql: str, *, within: float) -> Optional[list[Row]]:
+    """Return the rows of a query, or None if its table does not exist yet."""
     try:
-        rows = session.query(_SELECT_REJOIN_STATES, within=within)
+        return session.query(sql, within=within)
     except StatementFailed as error:
         if error.errno in MISSING_TABLE_ERRORS:
-            return {}
+            return None
         raise
+
+
+def ensure_table(session: Session, table: str, statement: str, *, within: float) -> None:
+    """Create a table at its first use. CREATE TABLE IF NOT EXISTS alone would be logged every time."""
+    if query_if_exists(session, f"SELECT 1 FROM {table} LIMIT 0", within=within) is None:
+        session.execute(statement, within=within)
+
+
+def read_rejoin_states(session: Session, *, within: float) -> dict[str, str]:
+    """Return the state of each server's last rejoin by server_uuid; empty if the table does not exist yet."""
+    rows = query_if_exists(session, _SELECT_REJOIN_STATES, within=within) or []
     return {str(row["server_uuid"]): str(row["state"]) for row in rows}
 
 
@@ -259,12 +270,7 @@ _SELECT_PROMOTIONS = SELECT_TERM.replace(
 
 def read_promotions(session: Session, *, within: float) -> tuple[TermRow, ...]:
     """Return the membership records with an inherited GTID set, oldest first; empty if the table does not exist."""
-    try:
-        rows = session.query(_SELECT_PROMOTIONS, within=within)
-    except StatementFailed as error:
-        if error.errno in MISSING_TABLE_ERRORS:
-            return ()
-        raise
+    rows = query_if_exists(session, _SELECT_PROMOTIONS, within=within) or []
     return tuple(term_from_row(row) for row in rows)
 
 

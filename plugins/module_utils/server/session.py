@@ -537,6 +537,13 @@ class Session:
             next_step="The statement's outcome is unknown: check the server's status again.",
         )
 
+    @property
+    def certificate_expiry(self) -> Optional[float]:
+        """Return when the server's certificate expires, in epoch seconds; None unless it was verified."""
+        connected = getattr(self._connection, "_sock", None)
+        found = connected.getpeercert() if isinstance(connected, ssl.SSLSocket) else None
+        return ssl.cert_time_to_seconds(str(found["notAfter"])) if found else None
+
     def take_socket(self) -> socket.socket:
         """Detach and return the socket, for a caller that speaks the MySQL protocol itself. This closes the session.
 

@@ -295,6 +295,20 @@ class WitnessTail:
 
 
 @dataclasses.dataclass(frozen=True)
+class HostReport:
+    """What the keeper or the group service has found on its server (``housekeeping``).
+
+    ``differs``: a consistency check has found other rows than on the primary. ``certificates``: their expiry by name,
+    in epoch seconds. ``free_disk``: the free share of its fullest file system.
+    """
+
+    warnings: tuple[str, ...] = ()
+    differs: bool = False
+    certificates: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    free_disk: Optional[float] = None
+
+
+@dataclasses.dataclass(frozen=True)
 class ServerState:
     """The state of one server. ``settings`` holds the raw values of the variables that ``server/settings.py`` checks.
 
@@ -335,6 +349,11 @@ class ServerState:
     sidecar: Optional[Answer] = None
     forgotten: str = ""
     checkpoint: Optional[ReceiverCheckpoint] = None
+    host_report: Optional[HostReport] = None
+
+    @property
+    def differs(self) -> bool:
+        return self.host_report is not None and self.host_report.differs
 
     @property
     def writable(self) -> bool:

@@ -42,9 +42,8 @@ class Server:
         self._witness = witness
         self._locks = Locks()
         self._authenticator = Authenticator(settings.accounts)
-        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self._context.minimum_version = ssl.TLSVersion.TLSv1_2
-        self._context.load_cert_chain(settings.cert, settings.key)
+        self._loaded_at = 0
+        self._load_certificate()
         both = not settings.bind_address and socket.has_dualstack_ipv6()
         family = socket.AF_INET6 if both or ":" in settings.bind_address else socket.AF_INET
         self._listener = socket.create_server(
@@ -52,6 +51,15 @@ class Server:
         )
         self._logging_in: dict[int, socket.socket] = {}
         self._guard = threading.Lock()
+
+    def _load_certificate(self) -> None:
+        settings = self._witness.config
+        changed_at = os.stat(settings.cert).st_mtime_ns
+        if changed_at != self._loaded_at:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.minimum_version = ssl.TLSVersion.TLSv1_2
+            context.load_cert_chain(settings.cert, settings.key)
+            self._context, self._loaded_at = context, changed_at
 
     def serve(self) -> None:
         for number in itertools.count(1):
@@ -91,6 +99,8 @@ class Server:
             client.socket.settimeout(LOGIN_TIMEOUT)
             # A replica sends GTID tags only to a version that knows them.
             version = self._witness.orders.version + VERSION_SUFFIX
+            with contextlib.suppress(OSError):  # the loaded one stays in use, and its expiry is reported
+                self._load_certificate()
             user, password = client.log_in(version, number & 0xFFFFFFFF, self._context)
             role = self._authenticator.role(user, password) if password else None
         finally:

@@ -39,3 +39,8 @@ argument_specs:
         description: That administrator's password.
         type: str
         no_log: true
+  cluster:
+    short_description: Only converge the group, without changing its hosts
+    description:
+      - Used by the playbook C(rebuild).
+    options: {}

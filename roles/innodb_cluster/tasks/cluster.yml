@@ -1,4 +1,5 @@
 ---
+# Also an entry point.
 - name: Cluster | Converge to the state {{ innodb_cluster_state ~ (' (dry run)' if __innodb_cluster_only_ask else '') }} # noqa: run-once[task] - one for all
   delegate_to: "{{ __innodb_cluster_control }}"
   run_once: true
@@ -10,6 +11,7 @@
     primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_primary') }}"
     remove: "{{ __innodb_cluster_leaving }}"
     expendable: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_expendable') }}"
+    rebuild: "{{ __innodb_cluster_rebuild | default([]) }}"
     donor: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_donor') or omit }}"
     clone_bandwidth: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') }}"
     migrate: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_migrate') }}"

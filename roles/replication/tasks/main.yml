@@ -25,6 +25,8 @@
         witnesses: "{{ lookup('lossless.mysql_ha.value', 'replication_witnesses') }}"
         survive: "{{ lookup('lossless.mysql_ha.value', 'replication_survive') }}"
         expendable: "{{ lookup('lossless.mysql_ha.value', 'replication_expendable') }}"
+        accept_data_loss: "{{ __replication_accepted_by | default('') }}"
+        rebuild: "{{ __replication_rebuild | default([]) }}"
         replication_user_prefix: "{{ replication_user_prefix }}"
         replication_password: "{{ replication_password }}"
         replication_ca: "{{ replication_ca }}"

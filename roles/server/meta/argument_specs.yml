@@ -451,6 +451,21 @@ argument_specs:
           - The key of that certificate, as PEM text or as a path on the control node.
         type: str
         no_log: true
+  applications:
+    short_description: Create the applications' databases and users on the primary
+    description:
+      - Applies C(mysql_ha_databases) and C(mysql_ha_users). Needs the collection community.mysql.
+    options: {}
+  ca_step:
+    short_description: Take one step of a CA rollover on the CA host
+    description:
+      - Used by the playbook C(rotate_ca), which deploys the result.
+    options:
+      server_ca_step:
+        description:
+          - V(trust), V(switch) or V(finish); or V(deployed), once every host has the result.
+        type: str
+        required: true
   ca_client:
     short_description: Install the CA certificate on a host that connects to the servers
     description:

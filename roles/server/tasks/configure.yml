@@ -51,6 +51,9 @@
         owner: root
         group: root
         mode: "0644"
+      - path: "{{ __server_directory }}/housekeeping.json"
+        content: "{{ __server_housekeeping | to_nice_json }}\n"
+        mode: "0600"
       - path: "{{ __server_rejoin_config }}"
         secret: "{{ lookup('ansible.builtin.template', 'rejoin.json.j2') }}"
         owner: root

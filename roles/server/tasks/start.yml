@@ -6,7 +6,7 @@
 - name: Start | Start mysqld
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}"
-    state: started
+    state: "{{ __server_start_state | default('started') }}"
 
 - name: Start | Wait for the admin port
   ansible.builtin.wait_for:

@@ -6,6 +6,7 @@
       - {path: "{{ __server_tls_directory }}/ca.pem", content: "{{ __server_pem[0] }}", owner: root, group: root, mode: "0644"}
       - "{{ __server_tls_key_entry | combine({'secret': __server_pem[1]}) }}"
       - {path: "{{ __server_tls_directory }}/cert.pem", content: "{{ __server_pem[2] }}", owner: root, group: root, mode: "0644"}
+      - {path: "{{ __server_tls_directory }}/renewal.json", content: "{}\n", mode: "0644"}
   vars:
     __server_pem: >-
       {%- set found = [] -%}

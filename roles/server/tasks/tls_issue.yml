@@ -7,9 +7,14 @@
   register: __server_ca_pem
   failed_when: false
 
+- name: TLS | Restore the CA from mysql_ha_ca
+  ansible.builtin.include_tasks: tls_ca.yml
+  when: __server_ca_pem.content is not defined and lookup('lossless.mysql_ha.value', 'mysql_ha_ca') != ''
+
 - name: TLS | Read the CA that has issued this server's certificate
   lossless.mysql_ha.mysql_host_info:
     contents: ["{{ __server_tls_directory }}/ca.pem", "{{ __server_tls_directory }}/cert.ext"]
+    units: ["{{ __server_renewal_timer }}"]
   register: __server_tls_issuer
 
 - name: TLS | Refuse to replace the CA by accident
@@ -17,14 +22,14 @@
     msg: >-
       The CA that issued the certificate of {{ inventory_hostname }} is not in {{ __server_ca_directory }} on
       {{ server_tls_ca_host }}. Clients that verify certificates would reject another CA, so the certificate was left as it is.
-      Restore that directory, or set server_tls_ca_host to the host that has it. If it is lost, run site and then backup
+      Restore that directory, set mysql_ha_ca to its copy, or set server_tls_ca_host to the host that has it. If it is lost, run site
       with -e server_tls_replace_ca=true, and give all applications the new {{ __server_tls_directory }}/ca.pem.
   vars:
     __server_issuer: "{{ __server_tls_issuer.contents[__server_tls_directory ~ '/ca.pem'] }}"
   when:
     - server_certificate_directory is not defined and not lookup('lossless.mysql_ha.value', 'server_tls_replace_ca')
     - __server_issuer != '' and __server_tls_issuer.contents[__server_tls_directory ~ '/cert.ext'] != ''
-    - __server_ca_pem.content is not defined or __server_ca_pem.content | b64decode | trim not in __server_issuer
+    - __server_ca_certificates | select('in', __server_issuer) | list | length == 0
 
 - name: TLS | Create the CA
   ansible.builtin.include_tasks: tls_ca.yml
@@ -49,7 +54,7 @@
           - openssl
           - verify
           - -attime
-          - "{{ (now(utc=true).timestamp() | int) + (server_tls_renew_before | int) * 86400 }}"
+          - "{{ (now(utc=true).timestamp() | int) + (__server_renewal_before * 86400) | int }}"
           - -CAfile
           - "{{ __server_tls_directory }}/ca.pem"
           - "{{ __server_tls_directory }}/cert.pem"
@@ -75,7 +80,12 @@
   ansible.builtin.include_tasks: tls_sign.yml
   when: >-
     __server_tls_found.commands.verify.rc != 0
+    or (not ansible_check_mode and groups.all | map('extract', hostvars) | selectattr('__server_ca_is_new', 'defined') | list | length > 0)
     or __server_tls_found.commands.certified_key.stdout != __server_tls_found.commands.public_key.stdout
     or __server_tls_found.contents.values() | first != lookup('ansible.builtin.template', 'cert.ext.j2')
   vars:
     __server_tls_found: "{{ __server_tls_installed.found }}"
+
+- name: TLS | Set up the automatic renewal
+  ansible.builtin.include_tasks: tls_renewal.yml
+  when: server_certificate_directory is not defined or __server_tls_renews | default(false)

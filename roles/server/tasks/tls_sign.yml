@@ -9,20 +9,20 @@
 - name: TLS | Sign the certificate on the CA host
   lossless.mysql_ha.mysql_host_files:
     files:
-      - path: "{{ __server_ca_directory }}/{{ inventory_hostname }}.csr"
+      - path: "{{ __server_ca_directory }}/{{ __server_tls_name }}.csr"
         content: "{{ __server_tls_installed.found.commands.csr.stdout }}\n"
         mode: "0600"
-      - path: "{{ __server_ca_directory }}/{{ inventory_hostname }}.ext"
+      - path: "{{ __server_ca_directory }}/{{ __server_tls_name }}.ext"
         content: "{{ lookup('ansible.builtin.template', 'cert.ext.j2') }}"
         mode: "0600"
-      - path: "{{ __server_ca_directory }}/{{ inventory_hostname }}.pem"
+      - path: "{{ __server_ca_directory }}/{{ __server_tls_name }}.pem"
         regenerate: true
         generate:
           - openssl
           - x509
           - -req
           - -in
-          - "{{ __server_ca_directory }}/{{ inventory_hostname }}.csr"
+          - "{{ __server_ca_directory }}/{{ __server_tls_name }}.csr"
           - -CA
           - "{{ __server_ca_directory }}/ca.pem"
           - -CAkey
@@ -32,12 +32,12 @@
           - "0x{{ (inventory_hostname ~ now(utc=true).isoformat()) | hash('sha256') | truncate(31, true, '') }}"
           - -sha256
           - -days
-          - "{{ server_tls_days }}"
+          - "{{ __server_tls_days | default(server_tls_days) }}"
           - -extfile
-          - "{{ __server_ca_directory }}/{{ inventory_hostname }}.ext"
+          - "{{ __server_ca_directory }}/{{ __server_tls_name }}.ext"
         mode: "0644"
     read:
-      contents: ["{{ __server_ca_directory }}/{{ inventory_hostname }}.pem"]
+      contents: ["{{ __server_ca_directory }}/{{ __server_tls_name }}.pem"]
   delegate_to: "{{ server_tls_ca_host }}"
   register: __server_tls_signed
 

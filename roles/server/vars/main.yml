@@ -301,3 +301,34 @@ __server_restart_refused: >-
   __server_status.missing_plugins) | join(', ') }}, but was not restarted because it takes application writes ({{
   __server_status.replicas }} replicas are connected). Run the playbook lossless.mysql_ha.switchover, then run this
   playbook again. Or set server_restart_primary=true, which interrupts writes and restarts the server read-only.
+
+__server_app_users: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_users') }}"
+__server_own_users: >-
+  {{ [server_admin_user, server_manager_user, server_monitor_user, server_reconcile_user, server_keeper_user, server_clone_user,
+      server_stream_user, server_backup_user, server_group_user, server_router_user] }}
+__server_own_prefixes: ["{{ server_replication_user_prefix }}", mysql_innodb_cluster_]
+__server_compresses: >-
+  {{ lookup('lossless.mysql_ha.value', 'mysql_ha_binlog_compression')
+     and server_settings | select('search', 'binlog[-_]transaction[-_]compression$') | list | length == 0 }}
+__server_housekeeping:
+  cluster: "{{ server_cluster }}"
+  name: "{{ inventory_hostname }}"
+  socket: "{{ server_socket }}"
+  own_users: "{{ __server_own_users }}"
+  own_prefixes: "{{ __server_own_prefixes }}"
+  ignore: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ignore_warnings') }}"
+  compress: "{{ __server_compresses }}"
+  renew_before_days: "{{ __server_renewal_before }}"
+
+# The first certificate signs. During a rollover a second one is trusted too.
+__server_ca_certificates: "{{ __server_ca_pem.content | default('') | b64decode | regex_findall('(?s)-----BEGIN.*?END CERTIFICATE-----') }}"
+__server_ca_python: >-
+  {{ [hostvars[server_tls_ca_host].ansible_python_interpreter | default('')] | select('match', '/') | first | default('/usr/bin/python3') }}
+# The certificate's name on the CA host.
+__server_tls_name: >-
+  {{ inventory_hostname ~ ('' if server_certificate_directory is not defined else '@' ~ server_certificate_group) }}
+__server_renewal_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_renewal_port') }}"
+__server_renewal_timer: lossless-mysql-ha-renewal.timer
+# Days. The drill overrides these with fractions.
+__server_renewal_days: "{{ server_tls_days | float }}"
+__server_renewal_before: "{{ server_tls_renew_before | float }}"

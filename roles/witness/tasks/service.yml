@@ -47,6 +47,7 @@
     tasks_from: certificate
   vars:
     server_certificate_directory: "{{ __witness_etc }}/tls"
+    __server_tls_renews: true
     server_certificate_group: "{{ __witness_user }}"
 
 - name: Service | Store the hashes of the passwords

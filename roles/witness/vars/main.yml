@@ -20,7 +20,7 @@ __witness_server_id: >-
 __witness_restarts_for:
   - "{{ __witness_library }}/**/*.py"
   - "{{ __witness_config }}"
-  - "{{ __witness_etc }}/tls/*.pem"
+  - "{{ __witness_etc }}/tls/key.pem"
   - /etc/systemd/system/{{ __witness_unit }}.service
 
 __witness_accounts:

@@ -44,7 +44,7 @@ def test_every_option_reaches_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
         "ca_cert": "/ca", "client_cert": "/cert", "client_key": "/key", "connect_timeout": 9.5, "cluster": "other",
         "members": [{"name": "p", "host": "elsewhere"}],
         "time_column": "c", "time_zone": "+01:00", "look_back": 10.5, "first_window": 11.5, "binlog_index": "/b",
-        "pause_after": 12.5, "under_way": {"a": 1},
+        "pause_after": 12.5, "under_way": {"a": 1}, "record": True,
     }  # fmt: skip
 
     def asked(**more: Any) -> check.Request:

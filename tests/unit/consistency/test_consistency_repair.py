@@ -174,7 +174,7 @@ def test_many_or_unlisted_rows_lead_to_clone() -> None:
     plan = repair.plan(result(rows[0], count=2), LAYOUT)
     assert plan is not None
     assert plan["way"] == "clone"
-    assert "playbook replace_server" in plan["why"]
+    assert "playbook rebuild" in plan["why"]
 
 
 @pytest.mark.parametrize("verdict", [each for each in findings.BY_SEVERITY if each != findings.DIFFERENT])

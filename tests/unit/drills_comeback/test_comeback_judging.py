@@ -22,6 +22,7 @@ from drills.distance import run as distance
 from drills.group import month
 from drills.group import run as group
 from drills.lifecycle import run as lifecycle
+from drills.operations import run as operations
 from drills.overload import run as overload
 from drills.power import run as power
 from drills.read_replicas import run as read_replicas
@@ -224,6 +225,7 @@ def test_makefile_knows_the_drills() -> None:
     assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
         forgetful.NAME,
         *overload.DRILLS,
+        *operations.DRILLS,
         power.NAME,
         withdrawal.NAME,
         "$(ROUTED_DRILLS)",
@@ -244,6 +246,7 @@ def test_makefile_knows_the_drills() -> None:
     assert managed and set(managed[1].split()) == {
         forgetful.NAME,
         *overload.DRILLS,
+        *operations.DRILLS,
         withdrawal.NAME,
         *unattended.DRILLS,
         *disaster.DRILLS,

@@ -573,6 +573,9 @@ class LiveEffects:
     def fetch_backlog(self, states, target, gtids, errant) -> None:
         self.repoint_replicas(states, target, acknowledge=False, errant=errant)
 
+    def events_are_recorded(self, name: str) -> bool:
+        return True
+
     def tell_flow_control(self, name: str, request: str) -> None:
         self._server(name)
 

@@ -381,7 +381,7 @@ def copied(**changes: Any) -> dict[str, Any]:
     data = backups(5)
     given = {"at": NOW, "whole_at": NOW - 900, "through": NOW - 3600, "behind": 0, "trouble": ""}
     given = {**given, "rpo_s": 40.0, "rpo_limit_s": 300.0, **changes}
-    return {**data, "catalogue": {**data["catalogue"], "offsite": given}}
+    return {**data, "catalogue": {**data["catalogue"], "offsite": given, "free_disk_ratio": 0.5}}
 
 
 def test_offsite_status_is_shown() -> None:
@@ -428,6 +428,7 @@ def test_alert_rules_and_dashboard_use_existing_metrics() -> None:
     every = {"ledger": cluster(backups=copied(), last_recovery=recovery(), failover={"possible": True})}
     every["ledger"]["failover"].update(backlog_s=0.0, max_lag_s=2.0)
     every["ledger"]["members"]["db3"].update(witness=True, witness_bytes=1, witness_limit_bytes=2, unreplicated=0)
+    every["ledger"]["members"]["db2"].update(certificates={"CA": NOW}, free_disk_ratio=0.5)
     known = samples(metrics.render(status({**STATES, **every}), (), NOW))
     for path in (Path(__file__).resolve().parents[3] / "extensions" / "monitoring").iterdir():
         assert not set(re.findall(r"mysql_ha_\w+", path.read_text())).difference(known), path.name

@@ -53,6 +53,7 @@ def test_missing_privileges_are_named():
 )
 def test_source_stays_read_only_exactly_if_the_cutover_is_recorded(tmp_path, monkeypatch, member_has, prepared, done):
     source, member = mock.Mock(gtids=f"{UUID}:1-9"), mock.Mock(gtids=f"{UUID}:{member_has}")
+    source.query.return_value = [{"s": "jobs", "e": "paused"}]
     source.one.return_value = {"read_only": 0, "super_read_only": 0}
     monkeypatch.setattr(run, "executed", lambda session, within: session.gtids)
     monkeypatch.setattr(run.xa, "prepared", lambda session, within: prepared)
@@ -70,6 +71,7 @@ def test_source_stays_read_only_exactly_if_the_cutover_is_recorded(tmp_path, mon
     last = source.execute.call_args.args[0]
     assert last == ("SET PERSIST super_read_only = ON" if done else "SET GLOBAL read_only = OFF")
     assert (str(file.read().base), run.channel.detach.called) == (f"{UUID}:1-{9 if done else 5}", done)
+    assert list(map(tuple, file.read().disabled_events)) == [("jobs", "paused")] * done
 
 
 def test_accounts_must_exist_and_be_able_to_log_in():

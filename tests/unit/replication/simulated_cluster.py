@@ -167,7 +167,7 @@ class World:
     # --- the guarantee ------------------------------------------------------------------------------------------------
     def check(self) -> None:
         """Assert that any server that a proven failover could promote now has every acknowledged transaction."""
-        assert not self.wiped_registered, "a registered semi-sync replica was overwritten"
+        assert not self.wiped_registered, "a registered semi-sync replica of a writable primary was overwritten"
         assert not self.unfenced_too_early, "a server with other data than the primary's was unfenced"
         assert not self.counted_unverified, "a rewound server acknowledges before it was verified"
         assert not self.writable_without_semi_sync, "applications can write without semi-sync"
@@ -261,7 +261,7 @@ class World:
     def _Clone(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(self.p)
         if row and uuid(host.number) in {m.server_uuid for m in row.acknowledgers}:
-            self.wiped_registered = True
+            self.wiped_registered |= self.p.writable or not step.registered
         (donor,) = (h for h in self.hosts.values() if h.name == step.donor)
         host.receiver = host.applier = "OFF"
         yield

@@ -320,7 +320,12 @@ def test_any_drift_converges_or_is_refused_without_getting_worse(data: Any) -> N
     if isinstance(decision, Settled):
         assert_converged(world, chosen, desired.k)
     else:
-        assert set(decision.codes) <= {"too_few_acknowledgers", "errant_transactions", "applier_broken"}
+        assert set(decision.codes) <= {
+            "too_few_acknowledgers",
+            "errant_transactions",
+            "applier_broken",
+            "primary_must_restart",
+        }
 
 
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)

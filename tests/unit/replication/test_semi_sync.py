@@ -129,4 +129,6 @@ def test_wait_count_is_zero_if_semi_sync_is_disabled(armed: int, k: int, count: 
 def test_replica_side_is_enabled_and_disabled(on: bool) -> None:
     session = Session("master")
     semi_sync.set_acknowledge(session, on, within=1)  # type: ignore[arg-type]
-    assert session.log == [(f"SET GLOBAL rpl_semi_sync_slave_enabled = {'ON' if on else 'OFF'}", ())]
+    sync = "CAST(@@GLOBAL.sync_relay_log AS SIGNED)"
+    restore = f"GLOBAL sync_relay_log = IF({sync} = {semi_sync.DEFERRED_SYNC}, 1, {sync})"
+    assert session.log == [(f"SET {restore}, GLOBAL rpl_semi_sync_slave_enabled = {'ON' if on else 'OFF'}", ())]

@@ -77,7 +77,7 @@ def test_credential_has_every_password_and_token():
     kind = yaml.safe_load((AWX / "credential_type.yml").read_text())
     fields = {each["label"]: f"{{{{ {each['id']} }}}}" for each in kind["inputs"]["fields"] if each["secret"]}
     assert fields == kind["injectors"]["extra_vars"]
-    assert set(fields) == {name for name in VARIABLES if name.endswith(("_password", "_token"))}
+    assert set(fields) == {name for name in VARIABLES if name.endswith(("_password", "_token", "_secret"))}
 
 
 def test_execution_environment_has_ssh_client():

@@ -49,6 +49,7 @@ VALUES: dict[str, Any] = {
     "__server_has_keyring": False,
     "__server_sets_io_capacity": True,
     "__server_sets_binlog_size": True,
+    "__server_compresses": False,
 }
 
 
@@ -263,7 +264,7 @@ def bare(name: str) -> str:
 ONLY_A_DEFAULT = {
     "innodb_io_capacity": "2000",
     "max_binlog_size": "134217728",
-    "binlog_transaction_compression": "ON",
+    "binlog_transaction_compression": "OFF",
     "binlog_transaction_dependency_tracking": "WRITESET",
 }
 
@@ -478,8 +479,8 @@ def test_each_series_has_its_repository(series: str, apt: str) -> None:
 def test_no_restart_is_left_to_a_handler() -> None:
     assert not (ROLE / "handlers").exists()
     for path in (ROLE / "tasks").glob("*.yml"):
-        # An upgrade is one server at a time, too.
-        if path.name not in ("restart.yml", "upgrade.yml"):
+        # An upgrade is one server at a time, too. The CA's socket is no server.
+        if path.name not in ("restart.yml", "upgrade.yml", "tls_authority.yml"):
             assert "restarted" not in re.sub(r"#.*|name:.*", "", path.read_text()), path.name
 
 

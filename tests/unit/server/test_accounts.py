@@ -162,9 +162,12 @@ def test_no_duty_may_grant_or_read_everything() -> None:
 
 
 @pytest.mark.parametrize("names", [OLD, NEW])
-def test_duty_that_reads_everything_cannot_write(names: Dialect) -> None:
+def test_duty_that_reads_everything_writes_only_its_verdicts(names: Dialect) -> None:
     desired = "SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN"
-    assert accounts.grants_of(accounts.RECONCILE, names) == ((desired, "*.*"),)
+    assert accounts.grants_of(accounts.RECONCILE, names) == (
+        (desired, "*.*"),
+        ("CREATE, INSERT, DELETE", "lossless_ha.differing_table"),
+    )
 
 
 def test_column_privileges_are_compared_regardless_of_grouping() -> None:

@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 
 from .deployment import Deployment
-from .mysqld import HUNG, RUNNING, Data
+from .mysqld import HUNG, RUNNING, Data, Server, gtid_set
 from .operator_runs import Operator
 from .scenario import PRIMARY, ROLES, Fault, is_valid
 
@@ -184,14 +184,35 @@ class Faults:
 
         def replace() -> None:
             if not server.is_witness and self._commits_without(server.name):
-                self._world.note(server.name, "has a new disk")
-                self._deployment.databases[server.name].stop()
-                server.uuid, server.data, server.channel = f"{server.uuid[:-1]}2", Data(), None
-                server.shut_down_cleanly, self._operator.deployed = True, False
+                self._replace_disk(server)
             power_on()
             self._deployment.databases[server.name].start()
 
         return replace
+
+    def expire_binlogs(self, _fault: Fault) -> None:
+        """Every database replica falls back to before the primary's oldest binlog, as if it missed an import."""
+        primary = self._world.safety.primary
+        data = primary.data
+        data.purged, data.purged_gtids = data.committed, gtid_set(data.executed)
+        for name in (m.name for m in self._operator.members if m.name != primary.name and not m.witness):
+            server = self._world.servers[name]
+            server.data = Data(data.log[: data.committed - 1])
+            self.reset_replica(Fault("reset_replica", name))
+
+    def lose_other_disks(self, fault: Fault) -> None:
+        """All database servers but the target return empty."""
+        self._world.replicate()
+        for name in (m.name for m in self._operator.members if m.name != fault.target and not m.witness):
+            self._replace_disk(self._world.servers[name])
+            self._reset_connections(name)
+            self._deployment.databases[name].start()
+
+    def _replace_disk(self, server: Server) -> None:
+        self._world.note(server.name, "has a new disk")
+        self._deployment.databases[server.name].stop()
+        server.uuid, server.data, server.channel = f"{server.uuid[:-1]}2", Data(), None
+        server.shut_down_cleanly, self._operator.deployed = True, False
 
     def _commits_without(self, name: str) -> bool:
         primary = self._world.safety.primary

@@ -175,12 +175,12 @@ class Liveness:
         remedies = dict(
             remedy
             for reason in error.evidence.get("reasons", ())
-            for remedy in self._remedies(reason["code"], reason["evidence"])
+            for remedy in self._remedies(reason["code"], reason["evidence"], reason["next_step"])
         )
         for remedy in remedies.items():
             self._follow(remedy, depth - 1)
 
-    def _remedies(self, code: str, evidence: dict[str, object]) -> Iterator[Action]:
+    def _remedies(self, code: str, evidence: dict[str, object], next_step: str) -> Iterator[Action]:
         """Yield the next step of a refusal."""
         operator, name = self._operator, str(evidence.get("member"))
         if code in ("errant_transactions", "has_to_be_cloned", "rewound_and_different"):
@@ -201,8 +201,9 @@ class Liveness:
                 "STOP REPLICA on the primary",
                 functools.partial(operator.stop_replica, self._world.safety.primary.name),
             )
-        elif code == "purged_transactions_needed":
-            yield f"rejoin {name}", functools.partial(operator.rejoin, name)
+        elif named := re.search(r"mysql_ha_rebuild=([\w,]+)", next_step):
+            accepted_by = "the operator" * ("accept_data_loss" in next_step)
+            yield f"rebuild {named[1]}", functools.partial(operator.rebuild, named[1].split(","), accepted_by)
         elif code in ("primary_not_a_member", "nothing_promotable", "acknowledgements_impossible"):
             term = self._world.safety.primary.data.term
             for member in term.members:

@@ -23,7 +23,7 @@ from .connection import Connection
 from .control_host import REPLICATION
 from .database_host import LOGIN
 from .deployment import Deployment
-from .mysqld import ACCOUNT_PREFIX
+from .mysqld import ACCOUNT_PREFIX, RUNNING
 from .scheduler import Process
 from .witness import PORT
 from .world import CLUSTER
@@ -131,6 +131,25 @@ class Operator:
             self.deployed = desired == self._desired(expendable)
 
         self._start(f"site{''.join(f' with {name} expendable' for name in sorted(expendable))}", run)
+
+    def rebuild(self, names: list[str], accepted_by: str = "") -> None:
+        desired = dataclasses.replace(
+            self._desired(frozenset(names)), rebuild=frozenset(names), accepted_by=accepted_by
+        )
+
+        def run() -> None:
+            try:
+                converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER)
+            except HaError as error:
+                if error.code != "primary_must_restart":
+                    raise
+                primary = self._deployment.databases[error.evidence["reasons"][0]["evidence"]["primary"]]
+                primary.restart()
+                while primary.server.status != RUNNING:
+                    self._world.scheduler.sleep(0.5)
+                converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER)
+
+        self._start(f"rebuild {', '.join(names)}", run)
 
     def switch_over(self, to: str) -> None:
         def run() -> None:

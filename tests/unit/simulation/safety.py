@@ -84,9 +84,9 @@ class Safety:
             raise Violation("lost", f"{server.name} {does}, but lacks the acknowledged {', '.join(lost[:5])}")
 
     def check_record(self, server: Server, row: TermRow) -> None:
-        """Guarantees 1 and 6: a promotion is proven, and the proof is true. No operator accepts data loss here."""
+        """Guarantees 1 and 6: a promotion is proven, and the proof is true. An accepted risk loses nothing here."""
         if server.data.term and row.term > server.data.term.term:
-            if row.proof != "proven":
+            if row.proof != "proven" and "accepted by the operator" not in row.reason:
                 raise Violation("unproven", f"{server.name} begins term {row.term} as {row.proof}")
             self._require_ledger(server, f"begins term {row.term}")
 

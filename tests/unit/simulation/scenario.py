@@ -135,6 +135,10 @@ DISK_FAULTS = {
     "backlog": ("",),
 }
 """Faults that make a member forget, or widen the gap between members, with their values."""
+WITH_DEAD_ENDS = 3_000_000
+"""The first seed of the scenarios that begin with one of ``DEAD_ENDS``."""
+DEAD_ENDS = ("expire_binlogs", "lose_other_disks")
+"""Faults after which only one server can be a source."""
 
 
 def as_witness(member: Member) -> Member:
@@ -143,6 +147,12 @@ def as_witness(member: Member) -> Member:
 
 def generate(seed: int) -> Scenario:
     scenario = _generate(seed)
+    if seed >= WITH_DEAD_ENDS:
+        chance = random.Random(-seed)
+        scenario = scenario if seed % 4 else _with_witnesses(scenario, chance)
+        first = Fault(chance.choice(DEAD_ENDS))
+        others = [each for each in scenario.faults if each.kind not in (*_OPERATIONS, "change_acknowledgement")]
+        return dataclasses.replace(scenario, faults=(first, *others[:2]))
     if seed >= WITH_DISK_FAULTS:
         chance = random.Random(-seed)
         return _with_disk_faults(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)

@@ -22,7 +22,6 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import election
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     compare,
     config,
@@ -35,12 +34,13 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
     applier,
     client_sessions,
+    differing_tables,
     disk_full,
+    event_states,
     keeper_report,
     locks,
     pool,
     read,
-    scheduled_events,
     session,
     statement_timeout,
     xa,
@@ -89,9 +89,7 @@ def applied(changes: Iterable[Change]) -> Iterator[None]:
 
 
 def replacements(world: World, storage: Storage, directory: str) -> list[Change]:
-    few_transactions = (election, "SMALL_BACKLOG", 1)
     return [
-        few_transactions,
         *_time_and_chance(world),
         *_network(world),
         *_queries(world),
@@ -168,7 +166,8 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
     yield from query(facts.read_outdated_services, lambda c: ())
     yield from query(xa.in_use, lambda c: False)
-    yield from query(scheduled_events.enable, lambda c: ([], []))
+    yield from query(event_states.after_promotion, lambda c: ([], []))
+    yield from query(differing_tables.read, lambda c: set())
     yield from query(client_sessions.long_transactions, lambda c: [])
     yield from query(client_sessions.clients, lambda c: [])
     yield from query(disk_full.binlog_waits_for_space, lambda c: c.server.disk_full and c.server.serves)

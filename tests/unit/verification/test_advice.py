@@ -19,16 +19,16 @@ REQUEST = run.Request("/nonexistent/backups", "ledger", "/nonexistent/copy", (),
 
 def test_differing_copy_is_not_treated_as_a_replica(monkeypatch: pytest.MonkeyPatch) -> None:
     table = {"schema": "shop", "table": "orders", "replica": run.COPY, "verdict": findings.DIFFERENT, "code": ""}
-    table["next_step"] = "Rebuild the replica (playbook replace_server)."
+    table["next_step"] = "Rebuild the replica (playbook rebuild)."
     compared = {"verdict": findings.DIFFERENT, "finished": True, "primary": "db1", "tables": [table]}
     monkeypatch.setattr(run._Run, "_restore_and_compare", lambda _self: compared)
     monkeypatch.setattr(run._Run, "_require_same_timeline", lambda _self: None)
     backup = full(1.0, "mysqldump")
     outcome = run._Run(REQUEST, backup, print).outcome()
     for text in (outcome.report["next_step"], formatting.advice(outcome.compared or {})):
-        assert "promote" not in text and "replace_server" not in text
+        assert "promote" not in text and "playbook rebuild" not in text
         assert f"taken from {backup.manifest.source}" in text and "mysql_ha_verify_backup" in text
-    assert outcome.report["tried"] and "replace_server" not in str(outcome.compared)
+    assert outcome.report["tried"] and "playbook rebuild" not in str(outcome.compared)
 
 
 @pytest.mark.parametrize(

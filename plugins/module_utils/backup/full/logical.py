@@ -120,12 +120,13 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
                         reader.close()
                     raise
             tables = counting.result()
+            typed = table_checksums.typed_json_warnings(readers[0], within=job.timeouts.copy)
             lock.still_held()
             for reader in readers:
                 release_lock(reader, "ROLLBACK", within)
     finally:
         program.close()
-    return snapshot, tables, dump_definitions.warnings(defined)
+    return snapshot, tables, dump_definitions.warnings(defined) + typed
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:

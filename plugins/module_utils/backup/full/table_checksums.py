@@ -26,6 +26,13 @@ _TABLES = (
     f" WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
     " ORDER BY DATA_LENGTH DESC, 1, 2"
 )
+_JSON_COLUMNS = (
+    "SELECT TABLE_SCHEMA AS s, TABLE_NAME AS t, COLUMN_NAME AS c FROM information_schema.COLUMNS"
+    " JOIN information_schema.TABLES USING (TABLE_SCHEMA, TABLE_NAME) WHERE DATA_TYPE = 'json'"
+    " AND GENERATION_EXPRESSION = '' AND TABLE_TYPE = 'BASE TABLE'"
+    f" AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
+)
+_JSON_SAMPLE = 1000
 
 
 def schemas(session: Session, *, within: float) -> tuple[str, ...]:
@@ -44,6 +51,21 @@ def tables_with_columns(session: Session, columns: str, *, within: float) -> fro
     sql = "SELECT DISTINCT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.COLUMNS"
     found = {(str(row["schema"]), str(row["table"])) for row in session.query(f"{sql} WHERE {columns}", within=within)}
     return frozenset(found.intersection(table_names(session, within=within)))
+
+
+def typed_json_warnings(session: Session, *, within: float) -> list[str]:
+    """Name the JSON columns whose first rows change when dumped as text. The checksums, of the text, cannot tell."""
+    found = []
+    for row in session.query(_JSON_COLUMNS, SYSTEM, within=within):
+        schema, name, column = (quoted(str(row[key])) for key in ("s", "t", "c"))
+        sample = f"SELECT {column} AS v FROM {schema}.{name} LIMIT %s"
+        changed = f"SELECT 1 FROM ({sample}) AS sample WHERE v <> CAST(CAST(v AS CHAR) AS JSON) LIMIT 1"
+        if session.query(changed, (_JSON_SAMPLE,), within=within):
+            found.append(
+                f"{row['s']}.{row['t']}.{row['c']} has dates or other SQL values inside JSON, whose types a dump does"
+                " not keep. Take clone backups too"
+            )
+    return found
 
 
 def tables(

@@ -253,7 +253,7 @@ def advice(report: Fields) -> str:
         them, their = ("it", "its") if len(copies) == 1 else ("them", "their")
         return (
             f"Do not promote {joined(copies, 'or')}, and do not restore from {their} backups, until the cause is known."
-            f" Find out what wrote to {them}, then rebuild {them} from the primary (playbook replace_server)."
+            f" Find out what wrote to {them}, then rebuild {them} from the primary (playbook rebuild)."
             " This check changed nothing."
         )
     if differing:

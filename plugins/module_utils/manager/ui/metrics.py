@@ -211,6 +211,22 @@ def _members(rows: Sequence[severity.Row]) -> Iterator[Family]:
         [(labels, _number(member.get("disk_full"))) for labels, member, _primary in every],
     )
     yield (
+        "mysql_ha_member_disk_free_ratio",
+        "gauge",
+        "Free share of the fullest file system with the member's data or logs.",
+        [(labels, _number(member.get("free_disk_ratio"))) for labels, member, _primary in every],
+    )
+    yield (
+        "mysql_ha_certificate_expiry_time_seconds",
+        "gauge",
+        "When the certificate of a server, its CA, a witness or a Router expires, since the epoch.",
+        [
+            ((*labels, ("certificate", name)), _number(at))
+            for labels, member, _primary in every
+            for name, at in mapping(member.get("certificates")).items()
+        ],
+    )
+    yield (
         "mysql_ha_member_lag_seconds",
         "gauge",
         "Replication lag, beyond any configured replication delay.",
@@ -332,6 +348,12 @@ def _backups(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
         "gauge",
         "The configured off-site RPO.",
         [(_cluster_labels(row), offsite_rpo.limit(row.cluster)) for row, _offsite in copied],
+    )
+    yield (
+        "mysql_ha_backup_disk_free_ratio",
+        "gauge",
+        "Free share of the file system with the full backups.",
+        [(_cluster_labels(row), _number(catalogue.get("free_disk_ratio"))) for row, catalogue in catalogues],
     )
     yield (
         "mysql_ha_backup_damaged_parts",

@@ -1,0 +1,70 @@
+"""The case of ``certificates``."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from pathlib import Path
+
+from drills.distance.mutants import Mutant, installed
+from drills.operations.stage import Stage
+from harness import keeper
+from harness.manager import APPLICATION_HOST
+
+MUTANTS = {
+    "never_loaded": Mutant(
+        "certificates", "renewed", keeper.UNIT, "certificates/renewal.py", "reload_tls(session, within=_WITHIN)", "pass"
+    )
+}
+_LIFETIME, _RENEW_BEFORE, _DAY = 60, 45, 86400
+_CA = "/etc/lossless-mysql-ha/tls/ca.pem"
+
+
+def _expiry(stage: Stage) -> list[float]:
+    """Return when the certificates expire that the servers and their witnesses present."""
+    reports = [state.host_report for state in stage.cluster.observe()[0].states.values() if not state.witness]
+    return [at for each in reports if each for name, at in each.certificates.items() if name != "CA"]
+
+
+def _renew(stage: Stage) -> bool:
+    stage.playbooks.run("site", __server_renewal_days=_LIFETIME / _DAY, __server_renewal_before=_RENEW_BEFORE / _DAY)
+    stage.expect("renewed", f"for {_LIFETIME} s", lambda: max(_expiry(stage)) <= time.time() + _LIFETIME, _LIFETIME)
+    with installed(stage.cluster, MUTANTS[stage.mutant]) if stage.mutant else contextlib.nullcontext():
+        first_end = time.time() + _LIFETIME
+
+        def renewed_since(moment: float, said: str) -> bool:
+            return stage.expect("renewed", said, lambda: min(_expiry(stage), default=0) > moment, _RENEW_BEFORE)
+
+        if not (renewed_since(first_end, "once") and renewed_since(time.time() + _LIFETIME, "twice")):
+            return False
+    return stage.expect("renewed", "the first ones have expired", lambda: time.time() > first_end, _LIFETIME)
+
+
+def _trust_deployed_ca(stage: Stage) -> str:
+    text = stage.cluster.hosts.run(APPLICATION_HOST, "cat", _CA)
+    Path(stage.cluster.access.ca).write_text(text + "\n")
+    return text
+
+
+def renewal_and_rollover(stage: Stage) -> None:
+    old = _trust_deployed_ca(stage)
+    with stage.writing(flawless=True):
+        renewed = False
+        try:
+            renewed = _renew(stage)
+        finally:
+            # Either restores the usual lifetime.
+            stage.playbooks.run("rotate_ca" if renewed else "site", mysql_ha_ca_step="trust")
+    if not renewed:
+        return
+    refused = stage.playbooks.attempt("rotate_ca", mysql_ha_ca_step="finish")
+    stage.expect("refusal", "a skipped step", lambda: refused.status and "next step is switch" in refused.output)
+    _trust_deployed_ca(stage)
+    with stage.writing(flawless=True):
+        for step in ("switch", "finish"):
+            stage.playbooks.run("rotate_ca", mysql_ha_ca_step=step)
+    new, hosts = _trust_deployed_ca(stage), stage.cluster.hosts
+    everywhere = {hosts.run(name, "cat", _CA) for name in hosts.names}
+    stage.expect("replaced", f"on {len(hosts.names)} hosts", lambda: everywhere == {new} and old not in new)
+    with stage.writing():
+        stage.fail_over()

@@ -1,0 +1,98 @@
+"""Run one of these drills."""
+
+from __future__ import annotations
+
+import functools
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from drills.comeback.judge import Check, trouble
+from drills.comeback.stage import RUN_ERRORS
+from drills.operations import certificates, habits, rebuild, rolling_restart
+from drills.operations.stage import SCHEMA, Stage
+from drills.rounds import run_case, write_report
+from harness import manager
+from harness.cluster import Cluster
+from harness.paths import WORK
+from harness.playbooks import Playbooks
+
+Case = Callable[[Stage], None]
+
+
+class Drill(NamedTuple):
+    description: str
+    functions: Sequence[Case]
+    mutants: Collection[str] = ()
+
+    @property
+    def cases(self) -> dict[str, Case]:
+        return {each.__name__: each for each in self.functions}
+
+
+DRILLS: Mapping[str, Drill] = {
+    "rebuild": Drill(
+        "One replica, or every one, needs a clone",
+        (
+            rebuild.differing_replica,
+            rebuild.all_appliers_broken,
+            rebuild.writes_blocked,
+            rebuild.only_the_primary_is_left,
+            rebuild.only_a_replica_is_left,
+        ),
+        rebuild.MUTANTS,
+    ),
+    "certificates": Drill(
+        "Certificates are renewed and the CA is replaced under load",
+        (certificates.renewal_and_rollover,),
+        certificates.MUTANTS,
+    ),
+    "rolling_restart": Drill("Every host is rebooted under load", (rolling_restart.reboot,), rolling_restart.MUTANTS),
+    "ordinary_habits": Drill(
+        "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
+        (habits.events, habits.flush, habits.warnings),
+    ),
+}
+TITLES = {
+    "no_reads": "A replica that differs serves no reads",
+    "not_elected": "It is not elected",
+    "cloned": "The replicas have the primary's rows",
+    "renewed": "The certificates are renewed without a playbook",
+    "replaced": "Only the new CA is trusted",
+    "rebooted": "Every host was rebooted once, the primary last",
+    "switchover": "There was one switchover and no failover",
+    "events": "Scheduled events keep their status",
+    "errant": "FLUSH leaves no errant transaction",
+    "reported": "The status warns",
+    "refusal": "The playbook refuses, and says what to do",
+    "failover": "A crash gets a proven failover",
+    "pause": "Writes continued",
+    "flawless": "No connection and no commit failed",
+    "rows": "Every acknowledged row is on every server",
+    "round": "The round ran to completion",
+}
+
+
+def _round(cluster: Cluster, drill: str, mutant: str, case: Case) -> tuple[list[Check], dict[str, Any]]:
+    cluster.repair()
+    stage = Stage(cluster, manager.Manager(cluster), Playbooks(WORK / drill), mutant)
+    try:
+        stage.whole()
+        stage.write(f"DROP DATABASE {SCHEMA}")
+        case(stage)
+        stage.write(f"DROP DATABASE {SCHEMA}")
+    except RUN_ERRORS as error:
+        stage.checks.append(trouble(f"{type(error).__name__}: {error}"))
+    return stage.checks, {}
+
+
+def run(cluster: Cluster, name: str, asked: Sequence[str], mutant: str) -> int:
+    """Run the drill and return the exit status: 0 if all checks pass."""
+    manager.expect_deployed(cluster)
+    drill, version, began_at = DRILLS[name], cluster.primary().version, time.time()
+    rounds = [
+        run_case(case, functools.partial(_round, cluster, name, mutant, drill.cases[case]), TITLES)
+        for case in asked or list(drill.cases)[: 1 if mutant else None]
+    ]
+    about = {"scenario": name, "description": drill.description, "all_cases": list(drill.cases), "mutant": mutant}
+    return write_report(rounds, TITLES, server_version=version, began_at=began_at, **about)

@@ -1,0 +1,44 @@
+---
+# Updates and restarts one host that takes no writes, then waits until it is back in the cluster.
+- name: Check that this host may go down
+  ansible.builtin.import_tasks: restart_guard.yml
+
+- name: Install the package updates on Debian and Ubuntu
+  ansible.builtin.apt:
+    upgrade: safe
+    update_cache: true
+  when: lookup('lossless.mysql_ha.value', 'mysql_ha_system_updates') and ansible_facts.os_family == 'Debian'
+
+- name: Install the package updates on the RHEL family
+  ansible.builtin.dnf:
+    name: "*"
+    state: latest
+    update_only: true
+  when: lookup('lossless.mysql_ha.value', 'mysql_ha_system_updates') and ansible_facts.os_family == 'RedHat'
+
+- name: Run the operator's tasks
+  ansible.builtin.include_tasks: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restart_tasks') }}"
+  when: lookup('lossless.mysql_ha.value', 'mysql_ha_restart_tasks') != ''
+
+- name: Check again after those changes
+  ansible.builtin.include_tasks: restart_guard.yml
+  when: query('lossless.mysql_ha.value', 'mysql_ha_system_updates', 'mysql_ha_restart_tasks') is any
+
+- name: Reboot the host
+  ansible.builtin.reboot:
+    reboot_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_reboot_timeout') }}"
+    reboot_command: systemctl reboot
+    # Unlike the kernel's boot ID, this also changes in a system container.
+    boot_time_command: systemctl show --property=InvocationID basic.target
+  when: lookup('lossless.mysql_ha.value', 'mysql_ha_reboot')
+
+- name: Restart mysqld through the guarded stop
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: start
+  vars:
+    __server_start_state: restarted
+  when: not lookup('lossless.mysql_ha.value', 'mysql_ha_reboot') and inventory_hostname in query('lossless.mysql_ha.hosts', 'database')
+
+- name: Wait until the host is back in the cluster
+  ansible.builtin.import_tasks: rolling_wait.yml

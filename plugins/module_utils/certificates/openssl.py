@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Run the program openssl, which every host has, unlike the package cryptography."""
+
+from __future__ import annotations
+
+import ssl
+import subprocess
+
+from ..errors import HaError
+
+
+def run(*arguments: object, stdin: str = "") -> str:
+    """:raises HaError: ``openssl_failed``."""
+    command = ["openssl", *map(str, arguments)]
+    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=60, check=False)
+    if done.returncode:
+        message = f"openssl {arguments[0]}: {' '.join(done.stderr.split())}"
+        raise HaError("openssl_failed", message, next_step="Check that file and the clock, or run site.")
+    return done.stdout
+
+
+def expiry(certificate: str) -> float:
+    return ssl.cert_time_to_seconds(run("x509", "-noout", "-enddate", stdin=certificate).partition("=")[2].strip())
+
+
+def identity(certificate: str) -> str:
+    """Return what a renewal must not change."""
+    return run("x509", "-noout", "-subject", "-issuer", "-pubkey", "-ext", "subjectAltName", stdin=certificate)

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Look for what endangers a server over time: certificates, disk space, tables, accounts and binlog readers.
+
+The keeper and the group service each run this in a thread, and publish its report.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import Callable, Mapping, Optional, Sequence
+
+from ..errors import HaError
+from ..server import differing_tables
+from ..server.session import Session
+from ..server.state import HostReport
+from ..server.table_list import read_tables
+from ..server.unfit_tables import table_findings
+from . import config, facts, findings
+from .config import WITHIN, Config
+from .findings import Finding
+
+POLL_EVERY = 2.0
+_HOST_EVERY, _TABLES_EVERY = 10.0, 60.0
+_TABLES_WITHIN, _TABLES_SHARE = 300.0, 0.02
+"""Listing very many tables is slow, and gets at most this share of the time."""
+_READER_AWAY = 60.0
+"""Seconds for which a binlog reader that has disconnected is expected back."""
+_ROLE = "SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, NOT @@GLOBAL.read_only AS writable"
+
+
+class Audit:
+    """``settings`` and ``report`` are None until the first poll. ``readers``: the foreign binlog readers.
+
+    :param others: returns the expiry of the certificates of the witnesses or Routers that it watches, by name.
+    """
+
+    def __init__(
+        self,
+        others: Callable[[Session], Mapping[str, float]],
+        load: Callable[[], Optional[Config]] = config.load,
+    ) -> None:
+        self._others, self._load = others, load
+        self._session: Optional[Session] = None
+        self._host_due = self._tables_due = self._readers_until = 0.0
+        self._certificates: dict[str, float] = {}
+        self._disks: Sequence[facts.Disk] = ()
+        self._skipped: Sequence[str] = ()
+        self._of_primary: Sequence[Finding] = ()
+        self.settings: Optional[Config] = None
+        self.readers: Sequence[str] = ()
+        self.report: Optional[HostReport] = None
+
+    def run(self, wait_for_stop: Callable[[float], bool]) -> None:
+        pause, failures = 0.0, 0
+        while not wait_for_stop(pause):
+            pause = POLL_EVERY
+            try:
+                self.poll()
+                failures = 0
+            except HaError as error:
+                failures += 1
+                # A server that does not answer is reported by others.
+                if failures > 2 and error.code not in ("deadline_exceeded", "connect_refused", "connect_unreachable"):
+                    warning = f"its certificates, disks and tables are not checked: {error.message}"
+                    self.report = HostReport((warning,), bool(self.report and self.report.differs))
+
+    def poll(self) -> None:
+        settings = self.settings = self._load()
+        if settings is None:
+            return
+        if self._session is None or not self._session.usable:
+            self._session = settings.connect_as_root()
+        session, now = self._session, time.monotonic()
+        role = session.one(_ROLE, within=WITHIN)
+        readers = facts.binlog_readers(session, settings)
+        if readers or now > self._readers_until:
+            self.readers, self._readers_until = readers, now + _READER_AWAY
+        if now >= self._host_due:
+            self._certificates = {**facts.certificates(session), **self._others(session)}
+            self._skipped = [] if role["writable"] else facts.skipped_terms(session)
+            self._disks, self._host_due = facts.disks(facts.directories(session)), now + _HOST_EVERY
+        differing = []
+        if role["writable"]:
+            self._poll_primary(session, settings, now)
+        else:
+            self._of_primary = ()
+            entries = differing_tables.read(session, within=WITHIN)
+            differing = sorted(".".join(each[1:]) for each in entries if each.server_uuid == role["server_uuid"])
+        found = [
+            *findings.of_differing(settings.name, differing),
+            *findings.of_skipped_terms(settings.name, self._skipped),
+            *findings.of_certificates(self._certificates, settings.renew_before_days, time.time()),
+            *findings.of_disks(self._disks),
+            *self._of_primary,
+        ]
+        if self.readers and facts.compresses(session):
+            found.append(findings.of_compression(self.readers))
+        warnings = tuple(f"{text} [{code}]" for code, text in found if code not in settings.ignore)
+        free = min((round(each.free_share, 3) for each in self._disks), default=None)
+        self.report = HostReport(warnings, bool(differing), self._certificates, free)
+
+    def _poll_primary(self, session: Session, settings: Config, now: float) -> None:
+        differing_tables.forget_dropped(session, within=WITHIN)
+        if now < self._tables_due:
+            return
+        try:
+            self._of_primary = [
+                *findings.of_accounts(facts.accounts_that_bypass_fencing(session, settings)),
+                *findings.of_idle_events(facts.events_without_scheduler(session)),
+                *findings.of_replaced_parents(facts.replaced_parents(session, within=_TABLES_WITHIN)),
+                *table_findings(read_tables(session, within=_TABLES_WITHIN)),
+            ]
+        finally:
+            pause = _HOST_EVERY if self._of_primary else _TABLES_EVERY
+            self._tables_due = now + max(pause, (time.monotonic() - now) / _TABLES_SHARE)

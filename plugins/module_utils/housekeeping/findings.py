@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The warnings of the audit, each with the code by which ``mysql_ha_ignore_warnings`` names it."""
+
+from __future__ import annotations
+
+import time
+from typing import Iterable, Iterator, Mapping, Sequence
+
+from ..server.unfit_tables import listed
+from ..topology.lineage import rebuild_command
+from ..units import format_size
+from .facts import CA, Disk
+
+Finding = tuple[str, str]
+
+_WARN_SHARE, _WARN_SHARE_OF_CA = 0.7, 3.0
+"""Multiples of the renewal period: by default 21 days, once the renewal is overdue, and 90."""
+_LOW_SHARE, _PLENTY = 0.1, 100 << 30
+
+
+def of_certificates(expiry: Mapping[str, float], renew_before_days: float, now: float) -> Iterator[Finding]:
+    for name, at in expiry.items():
+        if at - now < (_WARN_SHARE_OF_CA if name == CA else _WARN_SHARE) * renew_before_days * 86400:
+            when = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(at))
+            how = "Replace the CA" if name == CA else "Renew it with the playbook lossless.mysql_ha.site"
+            yield (
+                "ca_expires" if name == CA else "certificate_expires",
+                f"the {name} certificate {'expires' if at > now else 'expired'} at {when}, and no verified connection"
+                f" works after that. {how} (docs/certificates.md)",
+            )
+
+
+def of_disks(disks: Iterable[Disk]) -> Iterator[Finding]:
+    for share, free, directory in disks:
+        if share < _LOW_SHARE and free < _PLENTY:
+            yield "disk_space_low", f"{directory} has {format_size(free)} free ({share:.0%}). Free or add disk space"
+
+
+def of_accounts(accounts: Sequence[str]) -> Iterator[Finding]:
+    if accounts:
+        yield (
+            "accounts_bypass_fencing",
+            f"fencing does not stop {listed(accounts)}. If applications use them, revoke SUPER, CONNECTION_ADMIN and"
+            " SYSTEM_USER",
+        )
+
+
+def of_compression(readers: Sequence[str]) -> Finding:
+    return (
+        "compressed_binlog_read",
+        f"its binlog is compressed, and is read by {listed(readers)}. Many readers silently skip such transactions. Set"
+        " mysql_ha_binlog_compression to false, run site, and let the applications reconnect",
+    )
+
+
+def of_differing(name: str, tables: Sequence[str]) -> Iterator[Finding]:
+    if tables:
+        yield (
+            "rows_differ",
+            f"its rows differ from the primary's in {listed(tables)}, so it serves no reads and is elected last. Run:"
+            f" {rebuild_command(name)}",
+        )
+
+
+def of_skipped_terms(name: str, terms: Sequence[str]) -> Iterator[Finding]:
+    if terms:
+        text = f"it has skipped the first transactions of term {listed(terms)}. Run: {rebuild_command(name)}"
+        yield "transactions_skipped", text
+
+
+def of_idle_events(events: Sequence[str]) -> Iterator[Finding]:
+    if events:
+        yield "event_scheduler_off", f"event_scheduler is not ON, so these enabled events do not run: {listed(events)}"
+
+
+def of_replaced_parents(tables: Sequence[str]) -> Iterator[Finding]:
+    if tables:
+        yield (
+            "replace_cascades",
+            f"REPLACE on {listed(tables)} can keep child rows here that the replicas delete. Use INSERT ... ON"
+            " DUPLICATE KEY UPDATE, and run the playbook lossless.mysql_ha.consistency",
+        )

@@ -1,0 +1,36 @@
+---
+- name: Applications | Check the primary again
+  ansible.builtin.import_tasks: applications_guard.yml
+
+- name: Applications | Apply the user {{ __server_user.name ~ '@' ~ __server_user.host }}
+  community.mysql.mysql_user:
+    name: "{{ __server_user.name }}"
+    host: "{{ __server_user.host }}"
+    state: "{{ __server_user.state }}"
+    # The option password needs mysql_native_password. Only a fixed salt lets the module compare this hash.
+    plugin: "{{ 'caching_sha2_password' if 'password' in __server_user else omit }}"
+    plugin_auth_string: "{{ __server_user.password | default(omit) }}"
+    salt: "{{ ([server_cluster, __server_user.name, __server_user.host] | join(' ') | hash('sha256'))[:20] if 'password' in __server_user else omit }}"
+    update_password: "{{ __server_user.update_password | default('always') }}"
+    priv: "{{ __server_user.priv | default(omit) }}"
+    append_privs: "{{ __server_user.append_privs | default(true) }}"
+    column_case_sensitive: true
+    tls_requires: >-
+      {{ __server_user.tls_requires | default((__server_readiness.stdout | from_json).tls[__server_user.name ~ '@' ~ __server_user.host]) | default(omit) }}
+    resource_limits: "{{ __server_user.resource_limits | default(omit) }}"
+    login_user: "{{ (__server_readiness.stdout | from_json).user }}"
+    login_unix_socket: "{{ server_socket }}"
+    config_file: ""
+  vars:
+    ansible_python_interpreter: "{{ server_python }}"
+  # The module does not treat plugin_auth_string as a secret.
+  no_log: true
+  register: __server_user_applied
+  ignore_errors: true
+
+- name: Applications | Show why that failed
+  ansible.builtin.fail:
+    msg: >-
+      Cannot apply the user {{ __server_user.name }}:
+      {{ __server_user_applied.msg | replace(__server_user.password | default('********'), '********') }}
+  when: __server_user_applied is failed
