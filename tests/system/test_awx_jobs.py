@@ -84,6 +84,10 @@ def test_backups(tower):
 def test_maintenance_jobs(tower):
     for job in ("layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
+    tower.launch("rolling_restart", mysql_ha_reboot="no")
+    tower.launch("rebuild", mysql_ha_rebuild=min(set(tower.names) - {tower.cluster.primary().name}))
+    with pytest.raises(AssertionError, match="ca_step_out_of_order"):
+        tower.launch("rotate_ca", mysql_ha_ca_step="switch")
 
 
 def test_members(tower):

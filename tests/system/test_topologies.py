@@ -28,6 +28,7 @@ pytestmark = pytest.mark.long
 WITNESSES = "witnesses"
 MANAGER = "lossless-mysql-ha-manager"
 ORDERS = "SELECT COUNT(*) FROM shop.orders"
+EVENTS = "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'shop' ORDER BY EVENT_NAME"
 STARTED = "systemctl show -P ExecMainStartTimestampMonotonic mysql"
 RESTART = "- {name: Stop the old release, ansible.builtin.systemd_service: {name: mysql, state: stopped}}\n"
 CASES = {}
@@ -136,7 +137,10 @@ def status(stage):
 @case
 def switchover(stage):
     target = stage.secondary
+    for name, status in (("a", "ENABLE"), ("b", "DISABLE")):
+        stage.sql(f"CREATE EVENT shop.{name} ON SCHEDULE EVERY 1 DAY {status} DO DO 1")
     done = stage.run("switchover", mysql_ha_primary=target)
+    wait_until(lambda: stage.sql(EVENTS).split() == ["ENABLED", "DISABLED"], deadline=10, what="events", hint=target)
     assert stage.primary == target and done.report["verdict"].startswith(f"{target} is primary")
     assert "Deploy" not in done.output
     stage.run("switchover")
@@ -222,6 +226,39 @@ def upgrade(stage):
     assert stage.primary != primary
     if stage.is_group:
         assert 0 < done.output.find("Upgrade to the latest release with apt") < done.output.find("Stop the old release")
+
+
+@case
+def rolling_restart(stage):
+    """The drill of this name also reboots."""
+    primary, before = stage.primary, {name: stage.shell(name, STARTED) for name in stage.members}
+    stage.run("rolling_restart", mysql_ha_reboot=False)
+    assert stage.primary != primary and all(stage.shell(name, STARTED) != before[name] for name in before)
+
+
+@case
+def rebuild(stage):
+    member, flag = stage.secondary, "SET GLOBAL super_read_only"
+    stage.sql(f"SET sql_log_bin = 0; {flag} = OFF; DELETE FROM shop.orders; {flag} = ON", member)
+    assert stage.attempt("consistency").status
+    advice = f"mysql_ha_rebuild={member}"
+    wait_until(lambda: advice in stage.attempt("status").output, deadline=30, what="the warning", hint=lambda: member)
+    stage.run("rebuild", mysql_ha_rebuild=member)
+    assert stage.sql("SELECT COUNT(*) FROM lossless_ha.differing_table") == "0"
+
+
+@case
+def rotate_ca(stage):
+    trusted = "cat /etc/lossless-mysql-ha/tls/ca.pem"
+    old = stage.shell(stage.primary, trusted)
+    for step in ("trust", "switch", "finish"):
+        stage.run("rotate_ca", mysql_ha_ca_step=step)
+    assert all(old not in stage.shell(name, trusted) for name in stage.members)
+    stage.check_router()
+    if stage.is_group or stage.witnesses:
+        status = stage.hosts.run(stage.cluster.control, "mysql-ha", "--json", "status", check=False)
+        assert ('"Router orders-' if stage.is_group else '"witness orders-') in status
+    stage.run("switchover")
 
 
 def recover(stage, playbook, **subject):
@@ -360,6 +397,7 @@ def restore_cluster(stage):
     before = stage.servers.uuids()
     stage.run("restore_cluster", mysql_ha_restore_confirm="orders")
     assert not set(before.values()) & set(stage.servers.uuids().values())
+    assert stage.sql(EVENTS).split() == ["ENABLED", "DISABLED"]
 
 
 # Both inventories are refused. The drill migrate_to_cluster dissolves a group.
