@@ -17,3 +17,4 @@ bugfixes:
   - A promotion or a migration enabled scheduled events that were disabled, and a promotion left those of ``root`` disabled.
   - A ``FLUSH`` statement on the replicas prevented a failover.
   - site - a replaced CA did not reach the backup host.
+  - manager - the status stayed OK while the servers rejected its new connections, as after their certificates had expired.

@@ -8,7 +8,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.find
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.record import verdicts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import facts, findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping.harmless_errant import changes_no_data
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.full_check import FullCheck, with_rejections
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.event_states import Event, Record, plan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import HostReport
 
 IDLE = "REPLICA_SIDE_DISABLED"
 
@@ -71,3 +73,9 @@ def test_certificates_warn_weeks_before(days, codes):
 def test_low_disk_space():
     disks = [facts.Disk(0.09, 1 << 30, "/low"), facts.Disk(0.09, 1 << 40, "/huge"), facts.Disk(0.2, 1, "/small")]
     assert [text.split()[0] for _code, text in findings.of_disks(disks)] == ["/low"]
+
+
+def test_expired_certificates_stay_in_the_status():
+    last = FullCheck(1, 7, hosts={"db1": HostReport(certificates={"server": 2})})
+    found = with_rejections(FullCheck(3, 0, rejecting={"db1": "certificate has expired"}), last, 7)
+    assert (found.revision, found.hosts) == (7, last.hosts) and "has expired" in found.risks[0]

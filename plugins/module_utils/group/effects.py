@@ -12,7 +12,8 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 from ..clone import copy
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from ..server import accounts, client_sessions, differing_tables, replica_threads, schema
+from ..server import accounts, client_sessions, differing_tables, event_states, replica_threads, schema
+from ..server.deadline import Deadline
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool

@@ -54,6 +54,7 @@ class FullCheck:
     * ``outages``: why clients cannot reach the primary although it commits, from its keeper's report.
     * ``tails``: what each witness stores, by the name of its member.
     * ``unreplicated``: the number of transactions that a member lacks and the primary cannot send.
+    * ``rejecting``: why members that are running accept no new connection. Polls use old ones, and do not notice.
     """
 
     at: float
@@ -68,6 +69,7 @@ class FullCheck:
     tails: Mapping[str, WitnessTail] = dataclasses.field(default_factory=dict)
     unreplicated: Mapping[str, int] = dataclasses.field(default_factory=dict)
     hosts: Mapping[str, HostReport] = dataclasses.field(default_factory=dict)
+    rejecting: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
 
 RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
@@ -110,6 +112,20 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         tails=witnesses.tails(observation),
         unreplicated={name: len(gtids) for name, gtids in gaps.items()},
         hosts=host_report.by_member(observation),
+        rejecting={name: each.message for name, each in observation.silent.items() if each.alive},
+    )
+
+
+def with_rejections(found: FullCheck, last: Optional[FullCheck], polled_revision: int) -> FullCheck:
+    """Make rejected connections a risk, and keep what was last known of those hosts, such as an expiry date."""
+    if not found.rejecting:
+        return found
+    added = (
+        f"new connections fail: {why}. Run the playbook lossless.mysql_ha.site" for why in found.rejecting.values()
+    )
+    kept = {name: each for name, each in last.hosts.items() if name in found.rejecting} if last else {}
+    return dataclasses.replace(
+        found, revision=found.revision or polled_revision, risks=(*found.risks, *added), hosts={**found.hosts, **kept}
     )
 
 
@@ -224,7 +240,8 @@ class FullChecks:
         samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
         filters = {sample.name: sample.filters for sample in samples if sample.filters}
         keepers = {s.name: (s.keeper_ok, s.replica_enabled, witnesses.is_filling_up(s.witness)) for s in samples}
-        seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
+        revision = watched.term.revision if watched.term else 0
+        seen = (view.outlook.writes, watched.attached, revision, filters, keepers)
         known = self._known.get(config.name)
         if known is None:
             known = self._known[config.name] = _CheckState(now + MIN_INTERVAL / 2 + STAGGER * len(self._known))
@@ -239,12 +256,12 @@ class FullChecks:
             return
         known.busy, known.began, known.seen = True, now, seen
         stuck = readiness.stuck_members(watched, view.verdict.primary)
-        self._worker.submit(self._check, config, known, stuck).add_done_callback(self._on_done)
+        self._worker.submit(self._check, config, known, stuck, revision).add_done_callback(self._on_done)
 
-    def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str]) -> None:
+    def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str], revision: int) -> None:
         every = min(config.survey_every, MIN_INTERVAL)
         try:
-            found = self._ask(config, stuck)
+            found = with_rejections(self._ask(config, stuck), known.found, revision)
             good, confirmed = not (found.reasons or found.risks or found.outages), known.had_findings
             if found.outages:
                 since = known.found.outage_since if known.found else None
