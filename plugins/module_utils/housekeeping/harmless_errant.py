@@ -11,7 +11,6 @@ import contextlib
 import re
 from typing import Callable, Iterator, Optional
 
-from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..server import locks, schema
 from ..server.executed import executed
@@ -28,6 +27,10 @@ _NO_DATA = re.compile(
 )
 _GTID = re.compile(r"GTID_NEXT= '([^']+)'")
 _OWN = "SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.gtid_executed AS executed"
+_PEER = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.gtid_owned AS owned, term, primary_uuid,
+    EXISTS (SELECT 1 FROM performance_schema.replication_connection_status
+        WHERE CHANNEL_NAME = '' AND SERVICE_STATE = 'CONNECTING') AS has_lost_source
+    FROM {schema.SCHEMA}.term ORDER BY revision DESC LIMIT 1"""
 
 Position = tuple[str, int]
 
@@ -74,46 +77,42 @@ class HarmlessErrant:
         self._harmless: set[str] = set()
 
     def poll(self, local: Session, cluster: str) -> None:
-        """Check a read-only server. Use a new instance after it was restarted, because it may reuse GTIDs then."""
+        """Check a replica. Use a new instance in each term, and after a restart, when it may reuse GTIDs."""
         end = local.one(get_dialect(local, within=WITHIN).binary_log_status, within=WITHIN)
         row = local.one(_OWN, within=WITHIN)
         own = GtidSet.parse(row["executed"]).of([row["server_uuid"]])
-        if not self._settled | self._examined <= own:
+        if (self._settled | self._examined) - own:
             self._settled, self._examined, self._since, self._harmless = EMPTY, EMPTY, None, set()
         if end and (own == self._settled or self._settle(local, cluster, row["server_uuid"], own - self._settled)):
             self._settled, self._since = own, (end["File"], int(end["Position"]))
 
     def _settle(self, local: Session, cluster: str, server_uuid: str, new: GtidSet) -> bool:
-        """Pass the harmless transactions on, and return whether the primary has them."""
+        """Pass the harmless transactions on, and return whether the primary has them. The local record may be old."""
         rows = schema.query_if_exists(local, schema.SELECT_TERM, within=WITHIN)
-        term = schema.term_from_row(rows[0]) if rows else None
-        primary = term.entry(term.primary_uuid) if term else None
-        if term is None or primary is None or primary.server_uuid == server_uuid:
+        if not rows or locks.is_held(local, cluster, within=WITHIN):
             return False
-        if locks.is_held(local, cluster, within=WITHIN):
-            return False
-        try:
-            return self._pass_on(local, primary, new)
-        except ConnectFailed:
-            if term.entry(server_uuid) in term.acknowledgers:
-                for peer in (m for m in term.acknowledgers if not m.witness and m.server_uuid != server_uuid):
-                    with contextlib.suppress(HaError):
-                        self._pass_on(local, peer, new)
-            return False
+        term = schema.term_from_row(rows[0])
+        others = [m for m in term.members if not (m.witness or m.read_replica) and m.server_uuid != server_uuid]
+        for member in sorted(others, key=lambda each: each.server_uuid != term.primary_uuid):
+            with contextlib.suppress(ConnectFailed), contextlib.closing(self._connect(member)) as session:
+                seen = session.one(_PEER, within=WITHIN)
+                if seen.get("server_uuid") != member.server_uuid:
+                    continue
+                if any(uuid in seen["owned"] for uuid in new.uuids):
+                    return False  # an earlier attempt still waits for its acknowledgement
+                is_primary = seen["primary_uuid"] == member.server_uuid and seen["term"] >= term.term
+                both_count = member in term.acknowledgers and term.entry(server_uuid) in term.acknowledgers
+                if is_primary or (both_count and seen["term"] == term.term and seen["has_lost_source"]):
+                    self._pass_on(local, session, new)
+                if is_primary:
+                    return True
+        return False
 
-    def _pass_on(self, local: Session, member: Member, new: GtidSet) -> bool:
-        with contextlib.closing(self._connect(member)) as session:
-            seen = session.one("SELECT @@GLOBAL.server_uuid AS id, @@GLOBAL.gtid_owned AS owned", within=WITHIN)
-            # An earlier attempt may still wait for its acknowledgement.
-            if seen["id"].lower() != member.server_uuid or any(uuid in seen["owned"] for uuid in new.uuids):
-                return False
-            lacking = new - GtidSet.parse(executed(session, within=WITHIN))
-            if 0 < len(lacking - self._examined) <= MOST:
-                self._harmless |= find_harmless(local, lacking - self._examined, self._since)
-                self._examined |= lacking
-            for gtid in sorted(each for each in self._harmless if GtidSet.parse(each) <= lacking):
-                session.batch([("SET gtid_next = %s", (gtid,)), ("BEGIN", ()), ("COMMIT", ())], within=WITHIN)
-                self._log(
-                    f"the errant transaction {gtid} changed no data: committed it as an empty one on {member.name}"
-                )
-        return True
+    def _pass_on(self, local: Session, peer: Session, new: GtidSet) -> None:
+        lacking = new - GtidSet.parse(executed(peer, within=WITHIN))
+        if 0 < len(lacking - self._examined) <= MOST:
+            self._harmless |= find_harmless(local, lacking - self._examined, self._since)
+            self._examined |= lacking
+        for gtid in sorted(each for each in self._harmless if GtidSet.parse(each) <= lacking):
+            peer.batch([("SET gtid_next = %s", (gtid,)), ("BEGIN", ()), ("COMMIT", ())], within=WITHIN)
+            self._log(f"the errant transaction {gtid} changed no data: committed it as an empty one on {peer.name}")

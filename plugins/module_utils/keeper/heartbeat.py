@@ -181,7 +181,10 @@ class Worker(threading.Thread, abc.ABC):
 
 
 class Observer(Worker):
-    """Polls the local server once per tick. ``on_role`` learns whether it is writable, before the loop does."""
+    """Polls the local server once per tick.
+
+    ``on_role`` learns whether it is writable: before clients are let in, and after they are shut out.
+    """
 
     def __init__(
         self,
@@ -214,8 +217,11 @@ class Observer(Worker):
         try:
             session = self.session()
             seen = read_local_status(session, asked_at, within=self._deadline)
-            self._on_role(session, seen.writable)
+            if seen.writable:
+                self._on_role(session, True)
             self.local_state.put_seen(seen)
+            if not seen.writable:
+                self._on_role(session, False)
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
                 self.local_state.put_gone(error.message)

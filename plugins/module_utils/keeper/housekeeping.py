@@ -40,6 +40,7 @@ class Housekeeping(Worker):
         self._local_state, self._connect, self._log = local_state, connect, log
         self._audit = Audit(self._witness_certificates)
         self._errant = HarmlessErrant(connect, log)
+        self._errant_for: Optional[tuple[Session, Optional[int]]] = None
         self._root: Optional[Session] = None
         self._event_problems: list[str] = []
         self._compression = Override(COMPRESSION, directory)
@@ -73,7 +74,9 @@ class Housekeeping(Worker):
         if seen is None or gone:
             return
         if self._root is None or not self._root.usable:
-            self._root, self._errant = settings.connect_as_root(), HarmlessErrant(self._connect, self._log)
+            self._root = settings.connect_as_root()
+        if self._errant_for != (self._root, seen.term):
+            self._errant, self._errant_for = HarmlessErrant(self._connect, self._log), (self._root, seen.term)
         if not seen.writable:
             self._event_problems = []
             if seen.super_read_only and seen.primary_uuid != seen.server_uuid:
