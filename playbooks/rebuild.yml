@@ -90,6 +90,20 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
+    - name: Wait until the members no longer count as differing
+      run_once: true
+      lossless.mysql_ha.mysql_topology_info:
+      register: rebuild_topology
+      until: rebuild_topology.summary | select('search', rebuild_advice) | list | length == 0
+      # A member that is out of service or delayed learns of it later.
+      ignore_errors: true
+      retries: 5
+      delay: 1
+      when: not ansible_check_mode
+      vars:
+        rebuild_advice: >-
+          mysql_ha_rebuild=({{ lookup('lossless.mysql_ha.value', 'mysql_ha_rebuild') | map('regex_escape') | join('|') }}) .rows_differ
+
     - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml

@@ -97,7 +97,7 @@ def new(tmp_path_factory):
     place, pip = tmp_path_factory.mktemp("newcomer"), (sys.executable, "-m", "pip", "-q")
     subprocess.run([*pip, "install", "--target", place / "packages", *PACKAGES], check=True)
     subprocess.run([*pip, "download", "--no-deps", "--dest", place, "ansible==12.3.0"], check=True)
-    with zipfile.ZipFile(next(place.glob("ansible-*.whl"))) as wheel:
+    with zipfile.ZipFile(max(place.glob("ansible-*.whl"))) as wheel:
         wanted = [name for name in wheel.namelist() if name.startswith("ansible_collections/community/mysql/")]
         wheel.extractall(CHECKOUT / "build" / "collections", wanted)
     made = Newcomer(place)

@@ -22,6 +22,9 @@ _CREATE = f"""CREATE TABLE IF NOT EXISTS {TABLE} (
         altered_at BIGINT NOT NULL,
         PRIMARY KEY (event_schema, event_name)
     ) ENGINE=InnoDB"""
+_HAS_TABLE = (
+    f"SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = '{schema.SCHEMA}' AND TABLE_NAME = 'event_state'"
+)
 _EVENTS = """SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, STATUS AS status, UNIX_TIMESTAMP(LAST_ALTERED) AS altered_at,
     LAST_ALTERED = NOW() AS fresh FROM information_schema.EVENTS"""
 
@@ -81,7 +84,9 @@ def _read_events(session: Session, within: float) -> dict[Name, Event]:
 
 def read_plan(session: Session, *, within: float) -> Plan:
     events = _read_events(session, within)
-    return plan(events, read_records(session, within=within) if events else {})
+    # Asking for a missing table every second would fill the server's error statistics.
+    is_used = events or session.query(_HAS_TABLE, within=within)
+    return plan(events, read_records(session, within=within) if is_used else {})
 
 
 def are_recorded(session: Session, *, within: float) -> bool:

@@ -13,7 +13,7 @@
     __server_renewal:
       cluster: "{{ server_cluster }}"
       name: "{{ __server_tls_name }}"
-      host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=server_tls_ca_host) }}"
+      host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=server_tls_ca_host) if server_tls_ca_host in groups.all else server_tls_ca_host }}"
       port: "{{ __server_renewal_port }}"
       days: "{{ __server_renewal_days }}"
       renew_before_days: "{{ __server_renewal_before }}"

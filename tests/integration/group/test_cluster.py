@@ -16,13 +16,7 @@ import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import native_engine, source
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparison
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import (
-    events,
-    heartbeat,
-    run,
-    service_report,
-    status,
-)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import heartbeat, run, service_report, status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster, read_status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
     ABSENT,
@@ -32,7 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_st
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import ServiceReport
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, event_states
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import primary_of_record
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
@@ -194,23 +188,25 @@ def test_backups_and_consistency_checks_follow_the_election_and_tolerate_lag(sce
 
 def test_heartbeat_and_events_follow_the_primary(scenario):
     s1, s2, _s3 = scenario.servers
+    follow_primary = functools.partial(event_states.follow_primary, serves=heartbeat.SERVES, within=30)
     daily = "CREATE EVENT bank.`{}` ON SCHEDULE EVERY 1 DAY {} DO DO 1"
     s1.sql(daily.format("fees 5%", "ENABLE"), daily.format("retired", "DISABLE"))
     with scenario.as_root(s1) as old, scenario.as_root(s2) as new:
         assert [heartbeat.write(each, within=30) for each in (old, old, new)] == [True, True, False]
-        assert events.follow_primary(old, within=30) == []
+        time.sleep(1.1)  # a change is recorded once its second is over
+        assert follow_primary(old) == [] and event_states.are_recorded(old, within=30)
         s1.sql(daily.format("late", "ENABLE"))
         scenario.converge(primary="s2")
         assert [heartbeat.write(each, within=30) for each in (old, new)] == [False, True]
         first, second = heartbeat.read(new, within=30)
         assert (first.sequence, second.sequence) == (2, 3)
         assert first.first_written_at < first.written_at < second.first_written_at
-        (problem,) = events.follow_primary(new, within=30)
+        (problem,) = follow_primary(new)
         assert "bank.late" in problem
         found = {row["e"]: row["s"] for row in s2.sql("SELECT EVENT_NAME e, STATUS s FROM information_schema.EVENTS")}
         assert (found["fees 5%"], found["retired"]) == ("ENABLED", "DISABLED") and "SIDE_DISABLED" in found["late"]
         s2.sql(*(f"DROP EVENT bank.`{name}`" for name in found))
-        assert events.follow_primary(new, within=30) == [] and not s2.sql(f"TABLE {events.TABLE}")
+        assert follow_primary(new) == [] and not s2.sql(f"TABLE {event_states.TABLE}")
         # A client on the network cannot pose as the group service.
         service_report.publish(new, ServiceReport("/var/lib/mysql"), within=30)
         assert service_report.read(new, within=30) is None

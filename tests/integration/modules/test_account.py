@@ -41,7 +41,10 @@ GRANTS: dict[str, dict[str, str]] = {
         "performance_schema.*": "SELECT",
         "lossless_ha.*": "SELECT",
     },
-    "reconcile": {ALL: "SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN"},
+    "reconcile": {
+        ALL: "SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN",
+        "lossless_ha.differing_table": "CREATE, INSERT, DELETE",
+    },
     "keeper": {
         ALL: "REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN",
         "performance_schema.*": "SELECT",
