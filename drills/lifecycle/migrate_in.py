@@ -24,10 +24,13 @@ printf 'enforce_gtid_consistency=ON\\nbinlog_format=ROW\\nplugin_load_add=mysql_
 mysqld --initialize-insecure --user=mysql --skip-log-bin
 systemctl start mysql
 """
+_EVENTS = {"nightly": "ENABLED", "of_root": "ENABLED", "paused": "DISABLED"}
 _APPLICATION = """CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY);
 CREATE TABLE shop.still (id INT PRIMARY KEY, v INT); INSERT INTO shop.still VALUES (1, 1);
 CREATE USER shop IDENTIFIED BY '{password}'; GRANT ALL ON shop.* TO shop;
 CREATE DEFINER = shop EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DO DO 1;
+CREATE EVENT shop.of_root ON SCHEDULE EVERY 1 DAY DO DO 1;
+CREATE EVENT shop.paused ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1;
 CREATE USER migration IDENTIFIED BY '{password}'; GRANT {privileges} ON *.* TO migration"""
 
 
@@ -95,7 +98,9 @@ def cut_over(stage: Stage) -> Iterator[Check]:
         application.ends.set()
         application.join()
     yield from _taken_over(stage, application, address, endpoint)
-    stage.hosts.sql(servers.primary(), "DROP EVENT shop.nightly; DROP USER shop, migration")
+    stage.hosts.sql(
+        servers.primary(), "".join(f"DROP EVENT shop.{name};" for name in _EVENTS) + "DROP USER shop, migration"
+    )
 
 
 def _taken_over(stage: Stage, application: Application, address: str, endpoint: str) -> Iterator[Check]:
@@ -109,7 +114,7 @@ def _taken_over(stage: Stage, application: Application, address: str, endpoint: 
     lost = [f"{name} lacks {len(gone)}" for name, ids in has.items() if (gone := set(application.acknowledged) - ids)]
     yield check("rows", lost, f"{len(before)} on the source, {len(after)} on the cluster")
     yield settled("replicated", servers.problems, f"{len(servers.names)} members")
-    events = stage.hosts.sql(servers.primary(), "SELECT STATUS FROM information_schema.EVENTS")
-    yield check("events", [] if events == "ENABLED" else [events], "shop.nightly")
+    events = stage.hosts.sql(servers.primary(), "SELECT STATUS FROM information_schema.EVENTS ORDER BY EVENT_NAME")
+    yield check("events", [] if events.split() == list(_EVENTS.values()) else [events], ", ".join(_EVENTS))
     yield stage.is_monitored(servers)
     yield stage.archives(servers)

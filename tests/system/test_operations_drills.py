@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The drills of routine operations pass, and find their mutants."""
+
+from __future__ import annotations
+
+import pytest
+
+from drills.operations.run import DRILLS
+
+from .test_witness_drills import drill
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+BREAKS = {"serves_wrong_rows": "no_reads", "never_loaded": "renewed", "no_switchover": "switchover"}
+
+
+@pytest.mark.parametrize("name", DRILLS)
+def test_drill_passes(name):
+    status, report = drill(f"SCENARIO={name}")
+    assert status == 0, report["reasons"]
+
+
+@pytest.mark.parametrize(("name", "mutant"), [(name, each) for name in DRILLS for each in DRILLS[name].mutants])
+def test_mutant_is_found(name, mutant):
+    status, report = drill(f"SCENARIO={name}", f"MUTANT={mutant}")
+    assert status
+    assert BREAKS[mutant] in [each["name"] for each in report["rounds"][0]["checks"] if not each["holds"]]
