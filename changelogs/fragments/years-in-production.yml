@@ -18,3 +18,4 @@ bugfixes:
   - A ``FLUSH`` statement on the replicas prevented a failover.
   - site - a replaced CA did not reach the backup host.
   - manager - the status stayed OK while the servers rejected its new connections, as after their certificates had expired.
+  - manager, layout - an InnoDB Cluster was taken for semi-sync if ``mysql_ha_innodb_cluster`` was set only for the database hosts.

@@ -75,6 +75,9 @@ class LookupModule(LookupBase):
         acting = self._acting_managers(cluster, variables, [])
         lowers_k = bool(acting) and all(each.get("lower_k") == "to_remaining" for each in acting.values())
         stays_in_city = any(each.get("other_city") == "approve" for each in acting.values())
+        group = self._lookup("hosts").run(
+            ["database"], variables, optional=True, skippable=True, topology="innodb_cluster"
+        )
         never = {m["name"] for each in acting.values() for m in each.get("members", ()) if m.get("never")}
         return [
             {
@@ -85,7 +88,7 @@ class LookupModule(LookupBase):
                     *(dict(each, witness=True) for each in self._lookup("members").run([], variables, witnesses=True)),
                 ],
                 "survive": value("mysql_ha_survive"),
-                "innodb_cluster": value("mysql_ha_innodb_cluster"),
+                "innodb_cluster": value("mysql_ha_innodb_cluster") or bool(group),
                 "managers": _locations(acting, variables),
                 "lower_k": "to_remaining" if lowers_k else "never",
                 "other_city": "approve" if stays_in_city else "automatic",

@@ -8,6 +8,7 @@ in the order in which they are defined. Semi-sync runs twice: without witnesses,
 
 from __future__ import annotations
 
+import json
 import secrets
 import time
 
@@ -106,6 +107,11 @@ class Stage:
             assert error.args[0] in (1045, 3118), error
             return error.args[0] == 3118  # the account is locked, but the password is right
         return True
+
+    def managed(self):
+        """Return the cluster as its manager sees it."""
+        status = self.hosts.run(self.cluster.control, "mysql-ha", "--json", "status", check=False)
+        return json.loads(status)["clusters"]["orders"]
 
     def check_router(self):
         if self.is_group:
@@ -256,8 +262,8 @@ def rotate_ca(stage):
     assert all(old not in stage.shell(name, trusted) for name in stage.members)
     stage.check_router()
     if stage.is_group or stage.witnesses:
-        status = stage.hosts.run(stage.cluster.control, "mysql-ha", "--json", "status", check=False)
-        assert ('"Router orders-' if stage.is_group else '"witness orders-') in status
+        watched = [name for each in stage.managed()["members"].values() for name in each["certificates"]]
+        assert any(name.startswith("Router " if stage.is_group else "witness orders-") for name in watched), watched
     stage.run("switchover")
 
 
@@ -314,6 +320,7 @@ def consistency_service(stage):
 def manager(stage):
     assert not any(playbooks.changed(stage.run("manager").output).values())
     assert stage.primary in stage.hosts.run(stage.cluster.control, "mysql-ha", "status", "orders", check=False)
+    assert stage.managed()["primary"] == stage.primary
 
 
 @case
