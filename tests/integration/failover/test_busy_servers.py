@@ -16,7 +16,9 @@ def test_switchover_resolves_the_deadlock_of_a_row_lock_with_read_only(lossless)
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.account (id INT PRIMARY KEY, balance INT)")
     s1.sql("INSERT INTO app.account VALUES (1, 0)")
     s1.sql("CREATE USER teller IDENTIFIED BY 'Teller-1'", "GRANT ALL ON app.* TO teller")
-    with s1.connected() as holder, s1.connected("teller", "Teller-1", 3306) as waiter:
+    # The holder cannot be killed. It is not root, who may commit between read_only and super_read_only.
+    s1.sql("CREATE USER batch IDENTIFIED BY 'Batch-12'", "GRANT SELECT, UPDATE, SYSTEM_USER ON *.* TO batch")
+    with s1.connected("batch", "Batch-12", 3306) as holder, s1.connected("teller", "Teller-1", 3306) as waiter:
         holder.begin()
         holder.cursor().execute(UPDATE)
         waiting = in_background(lambda: waiter.cursor().execute(UPDATE))
