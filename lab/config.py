@@ -17,9 +17,15 @@ ALL_HOSTS = ("control1", "app1", *(f"db{number}" for number in range(1, MAX_DB_H
 """Every host that a lab can grow to."""
 OPTIONAL_HOSTS = ("control2", "control3", "app2", "app3")
 """Further manager and application hosts. A routed lab has those that LAB_ZONES names."""
+DEDICATED_HOSTS = ("witness1", "proxy1", "backup1")
+"""The companion ``production`` has these instead of an application host."""
+SERIES_DIRECTORIES = {series: CHECKOUT / "build" / f"mysql-{series}" for series in ("8.0", "8.4")}
+"""The MySQL series that the lab installs by itself."""
+PRODUCTION_COMPANION = "production"
+_PRODUCTION_DEFAULTS = {"LAB_SUITE": "bookworm", "LAB_MYSQLD": "8.4", "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
 DISTANCE_COMPANION = "distance"
 POWER_COMPANION = "power"
-COMPANIONS = ("routed", "replicas", DISTANCE_COMPANION, POWER_COMPANION)
+COMPANIONS = ("routed", "replicas", DISTANCE_COMPANION, POWER_COMPANION, PRODUCTION_COMPANION)
 """Additional labs that drills start next to the main one (LAB_COMPANION). They are removed with it."""
 
 
@@ -59,6 +65,7 @@ class Config:
     distance: str = ""
     named_layout: layouts.Layout | None = None
     journaled: bool = False
+    dedicated: bool = False
 
     @property
     def path_hash(self) -> str:
@@ -76,6 +83,8 @@ class Config:
 
     @property
     def host_names(self) -> list[str]:
+        if self.dedicated:
+            return [*self.db_names, "control1", *DEDICATED_HOSTS]
         return [*self.db_names, "control1", "app1", *(host for host in OPTIONAL_HOSTS if host in self.zones)]
 
     @property
@@ -100,10 +109,11 @@ class Config:
         return {host: self.place(host).zone for host in (*ALL_HOSTS, *self.host_names)}
 
     def companion(self, kind: str) -> Config:
-        """Return the configuration of this lab's companion of the given kind. All but ``power`` are routed."""
+        """Return the configuration of this lab's companion of the given kind."""
         state = self.state.with_name(f"{self.state.name}.{kind}")
-        power = kind == POWER_COMPANION
-        return replace(self, name=f"{self.name}-{kind}", state=state, routed=not power, journaled=power)
+        power, dedicated = kind == POWER_COMPANION, kind == PRODUCTION_COMPANION
+        name, routed = f"{self.name}-{kind}", not (power or dedicated)
+        return replace(self, name=name, state=state, routed=routed, journaled=power, dedicated=dedicated)
 
     def laid_out(self, layout: layouts.Layout) -> Config:
         """Return this configuration with the hosts and places of a named layout."""
@@ -156,7 +166,9 @@ def _companion(config: Config, kind: str, layout: str) -> Config:
 
 
 def _installation(variable: str, text: str, program: str = "mysqld") -> Path | None:
-    """Validate the path of an unpacked release archive."""
+    """Validate the path of an unpacked release archive, or return the directory of a MySQL series."""
+    if program == "mysqld" and text in SERIES_DIRECTORIES:
+        return SERIES_DIRECTORIES[text]
     if text and not (Path(text).is_absolute() and (Path(text) / "bin" / program).is_file()):
         raise LabError(f"{variable}={text}: must be the absolute path of a directory that contains bin/{program}")
     return Path(text) if text else None
@@ -165,9 +177,10 @@ def _installation(variable: str, text: str, program: str = "mysqld") -> Path | N
 def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) -> Config:
     """Read the configuration from the environment. An empty variable counts as not set."""
     given = os.environ if environ is None else environ
+    defaults = _PRODUCTION_DEFAULTS if given.get("LAB_COMPANION") == PRODUCTION_COMPANION else {}
 
     def get(name: str, default: str) -> str:
-        return given.get(name) or default
+        return given.get(name) or defaults.get(name, default)
 
     def get_bool(name: str, default: str) -> bool:
         answer = get(name, default).lower()

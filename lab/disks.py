@@ -117,6 +117,14 @@ def unmount(config: Config, disk: str) -> None:
         run(["umount", str(mounted)], timeout=60, hint=f"list its users with: fuser -vm {mounted}")
 
 
+def discard(client: DockerClient, config: Config, host: str) -> None:
+    """Remove the data volume of a host that no longer exists."""
+    for volume in client.volumes.list(filters={"name": config.container(host)}):
+        volume.remove(force=True)
+    unmount(config, host)
+    image_file(config, host).unlink(missing_ok=True)
+
+
 def remove(client: DockerClient, config: Config) -> None:
     """Remove every data volume of this lab."""
     for volume in client.volumes.list(filters=selector(config)):

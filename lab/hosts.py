@@ -6,7 +6,7 @@ import io
 import struct
 import subprocess
 import tarfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -17,7 +17,7 @@ from docker import DockerClient
 from docker.models.containers import Container
 
 from lab import bridges, disks, existing_server, geography, image, installation, keys, labels
-from lab.config import ALL_HOSTS, OPTIONAL_HOSTS, Config
+from lab.config import ALL_HOSTS, DEDICATED_HOSTS, OPTIONAL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
 from lab.network import Addresses
@@ -25,7 +25,7 @@ from lab.process import wait_until
 from lab.progress import log_progress
 
 UNIFIED = Path("/sys/fs/cgroup/unified")
-_WITH_MYSQL = ("db", "app")
+_WITH_MYSQL = ("db", "app", "backup")
 """Hosts that run MySQL: the database hosts, and the host that takes and restores backups."""
 CAPABILITIES = ["SYS_ADMIN", "NET_ADMIN", "NET_RAW", "SYS_NICE"]
 BOOT_SECONDS = 90
@@ -321,6 +321,15 @@ def down(client: DockerClient, config: Config) -> None:
     keys.forget(config)
 
 
+def destroy(client: DockerClient, config: Config, names: Sequence[str]) -> None:
+    """Remove these hosts at once, with their data. ``up`` then creates new ones under their names."""
+    with ThreadPoolExecutor(max_workers=len(names)) as pool:
+        list(pool.map(_remove, [container(client, config, name) for name in names]))
+    for name in names:
+        disks.discard(client, config, name)
+    keys.forget(config)
+
+
 def _remove(target: Container) -> None:
     try:
         target.remove(force=True, v=True)
@@ -329,7 +338,8 @@ def _remove(target: Container) -> None:
 
 
 def _remove_cgroups(config: Config) -> None:
-    for top in filter(Path.exists, (UNIFIED / config.container(host) for host in (*ALL_HOSTS, *OPTIONAL_HOSTS))):
+    possible = (*ALL_HOSTS, *OPTIONAL_HOSTS, *DEDICATED_HOSTS)
+    for top in filter(Path.exists, (UNIFIED / config.container(host) for host in possible)):
         try:
             for directory in sorted(top.rglob("*"), reverse=True):
                 if directory.is_dir():

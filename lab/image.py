@@ -20,11 +20,14 @@ REPOSITORY = "mysql-ha-lab"
 LABEL = "lossless.mysql_ha.lab.image"
 _INIT = "/usr/local/sbin/lab-init"
 _CHANGES = [f'ENTRYPOINT ["{_INIT}"]', f"LABEL {LABEL}=1"]
+_BARE = ("dbus", "openssh-server", "python3", "sudo", "systemd", "systemd-sysv")
+"""All that Ansible needs."""
 
 
 def tag(config: Config) -> str:
     """Return the image name, which changes with the recipe. Clones with the same recipe share the image."""
     digest = hashlib.sha256(f"{config.base_image}\0{config.suite}\0{_CHANGES}".encode())
+    digest.update(" ".join(_BARE if config.dedicated else ()).encode())
     for path in sorted(RECIPE.iterdir()):
         digest.update(path.name.encode() + b"\0" + path.read_bytes())
     return f"{REPOSITORY}:{digest.hexdigest()[:12]}"
@@ -32,6 +35,8 @@ def tag(config: Config) -> str:
 
 def packages_of(config: Config) -> list[str]:
     """Return the image's packages. A stable release is minimal, so that the roles must install what they need."""
+    if config.dedicated:
+        return list(_BARE)
     lists = ["packages.txt", *(["packages-sid.txt"] if config.packages_mysql else [])]
     return [package for name in lists for package in (RECIPE / name).read_text().split()]
 

@@ -47,11 +47,21 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
         chosen = [host for host in hosts if host.startswith(prefix) and host not in unused]
         return {"hosts": {in_inventory(host, config.untidy): entry(host) for host in chosen}}
 
+    jobs = {"control": "control", "app": "app", "backup": "app1"}
+    jobs |= ({"haproxy": "app"} if haproxy else {}) | ({"manager": "control"} if where.routed else {})
+    if config.dedicated:
+        jobs = {
+            "control": "control",
+            "manager": "control",
+            "witness": "witness",
+            "haproxy": "proxy",
+            "backup": "backup",
+        }
     return {
         "all": {
             "vars": {
                 **(_HEAVY if config.untidy else {}),
-                "ansible_user": "deploy" if config.untidy else "root",
+                "ansible_user": "deploy" if config.untidy or config.dedicated else "root",
                 "ansible_ssh_private_key_file": str(config.ssh_key),
                 "ansible_ssh_common_args": " ".join(keys.options(config)),
                 "ansible_control_path_dir": str(keys.control_path_dir(config)),
@@ -62,18 +72,11 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "lab_ipv6": where.v6 is not None,
                 "lab_routed": where.routed,
                 "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
-                **({} if where.routed else {"mysql_ha_vip_addresses": where.vips}),
+                **({} if where.routed or config.dedicated else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
                 **({"mysql_ha_acknowledgement": config.acknowledgement} if config.acknowledgement else {}),
             },
-            "children": {
-                "mysql": group("db"),
-                "mysql_control": group("control"),
-                "mysql_app": group("app"),
-                "mysql_backup": group("app1"),
-                **({"mysql_haproxy": group("app")} if haproxy else {}),
-                **({"mysql_manager": group("control")} if where.routed else {}),
-            },
+            "children": {"mysql": group("db"), **{f"mysql_{job}": group(prefix) for job, prefix in jobs.items()}},
         }
     }
 

@@ -17,7 +17,7 @@ from lab.errors import LabError
 from lab.names import short_name
 
 POOL = IPv4Network("10.213.0.0/16")
-OFFSETS = {"control": 9, "db": 10, "app": 30}
+OFFSETS = {"control": 9, "db": 10, "app": 30, "witness": 40, "proxy": 50, "backup": 60}
 """Added to a host's number: control1 is .10, db1 .11 .. db9 .19, app1 .31."""
 VIP_OFFSET = 100
 ZONE_PREFIX, ZONE_SIZE = 28, 16

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from lab import collection_tree, distance, engine, faults, hosts, inventory
+from lab import collection_tree, conda_forge, distance, engine, faults, hosts, inventory
 from lab.config import Config
 from lab.distance import links
 from lab.progress import log_progress
@@ -13,6 +13,7 @@ def up(conf: Config) -> None:
         links.parse(conf.distance)
     client = engine.ensure()
     collection_tree.ensure()
+    conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
     hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
     wanted = conf.distance or distance.current(conf)
     if conf.distance or wanted != links.NONE:

@@ -6,11 +6,10 @@ import secrets
 import shutil
 from pathlib import Path
 
-from drills.errors import DrillError
 from harness.hosts import Hosts
 from harness.manager import CONTROL_HOST
-from lab.config import CHECKOUT
-from lab.process import run, wait_until
+from lab import conda_forge
+from lab.process import wait_until
 
 REMOTE = "offsite:bucket/lab"
 _PLACE, _UNIT, _PORT, _KEY = "/var/lib/lab-object-store", "lab-object-store", 8333, "drill"
@@ -18,13 +17,7 @@ _PLACE, _UNIT, _PORT, _KEY = "/var/lib/lab-object-store", "lab-object-store", 83
 
 def _program() -> Path:
     """Return an rclone that can serve S3. Debian's packages cannot."""
-    place = CHECKOUT / "build" / "rclone"
-    if not (place / "bin" / "rclone").exists():
-        if not shutil.which("micromamba"):
-            raise DrillError(f"copy rclone 1.65 or later to {place}/bin/rclone, or install micromamba")
-        create = ["micromamba", "create", "-y", "-q", "-p", str(place), "-c", "conda-forge", "rclone"]
-        run(create, timeout=600, hint=f"copy rclone 1.65 or later to {place}/bin/rclone")
-    return place / "bin" / "rclone"
+    return conda_forge.ensure("rclone", "rclone") / "bin" / "rclone"
 
 
 class ObjectStore:

@@ -17,11 +17,11 @@ import urllib.parse
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
 from waiting import eventually
 
+from lab import conda_forge
+
 KEY, SECRET = "copies", "canary-of-the-store"
-_ROOT = Path(__file__).resolve().parents[3]
 
 
 def client() -> str:
@@ -41,15 +41,7 @@ def _serves(program: str) -> bool:
 
 def server() -> str:
     """Return an rclone that can serve S3: 1.65 or later, which few distributions have."""
-    place = _ROOT / "build" / "rclone"
-    if _serves(client()):
-        return client()
-    if not (place / "bin" / "rclone").exists():
-        if not shutil.which("micromamba"):
-            pytest.skip("the distribution's rclone cannot serve S3, and there is no micromamba to get another one")
-        create = ["micromamba", "create", "-y", "-q", "-p", str(place), "-c", "conda-forge", "rclone"]
-        subprocess.run(create, capture_output=True, check=True)
-    return str(place / "bin" / "rclone")
+    return client() if _serves(client()) else str(conda_forge.ensure("rclone", "rclone") / "bin" / "rclone")
 
 
 _MAKES = {("PUT", False, False), ("POST", False, True)}
