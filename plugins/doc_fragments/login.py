@@ -22,7 +22,7 @@ options:
   ca_cert:
     description:
       - Path to the certificate of the CA that signed the server certificates, on the host that runs the module.
-      - If set, every connection uses TLS, and the server certificate is verified, including its host name or address.
+      - TLS is always used. If this is set, the server certificate is verified, including its host name or address.
     type: path
   client_cert:
     description:

@@ -22,13 +22,16 @@ from contextlib import contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import dialect, session_variables
+from . import dialect, session_variables, tls
 from .deadline import Deadline, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
 
 try:
     import pymysql
     import pymysql.cursors
+
+    class _Connection(tls.RequiresTls, pymysql.connections.Connection):
+        pass
 
     PYMYSQL_IMPORT_ERROR: Optional[str] = None
 except ImportError:
@@ -63,7 +66,7 @@ LOCAL_USER = "lossless_local"
 
 @dataclasses.dataclass(frozen=True)
 class Login:
-    """Login credentials. With ``ca``, TLS is used and the server certificate is verified, including the host name.
+    """Login credentials. TCP always uses TLS. With ``ca``, the server's certificate and host name are verified.
 
     ``password`` is a secret and hidden from ``repr``.
     """
@@ -293,7 +296,9 @@ class Session:
         evidence = {"member": name, "host": host, "port": port, "user": login.user, "ca": login.ca}
         connection = None
         try:
-            connection = pymysql.connect(defer_connect=True, **arguments)
+            if not (login.unix_socket or login.ca or context):
+                arguments["ssl"] = tls.unverified_context(login.cert, login.key)
+            connection = _Connection(defer_connect=True, **arguments)
             connection._connect_attrs[KNOWS_WITNESSES] = "1"  # type: ignore[attr-defined]
             if sock is None and not login.unix_socket:
                 sock = _dial(host, port, arguments["connect_timeout"])

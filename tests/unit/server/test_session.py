@@ -114,7 +114,7 @@ class Connect:
 @pytest.fixture
 def connect(monkeypatch: pytest.MonkeyPatch) -> Connect:
     stand_in = Connect()
-    monkeypatch.setattr(pymysql, "connect", stand_in)
+    monkeypatch.setattr(sessions, "_Connection", stand_in)
     monkeypatch.setattr(sessions, "_dial", lambda host, port, within: f"{host}:{port}")
     return stand_in
 

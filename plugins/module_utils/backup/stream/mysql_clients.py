@@ -76,8 +76,8 @@ def start(
         # The clients ignore a world-writable option file.
         os.fchmod(options, 0o600)
         os.write(options, option_file(login, member.host, member.port).encode())
-        tls = ["--ssl-mode=VERIFY_IDENTITY"] if login.ca else ["--get-server-public-key"]
-        command = [program, f"--defaults-file=/proc/self/fd/{options}", "--protocol=TCP", *tls, *arguments]
+        tls = f"--ssl-mode={'VERIFY_IDENTITY' if login.ca else 'REQUIRED'}"
+        command = [program, f"--defaults-file=/proc/self/fd/{options}", "--protocol=TCP", tls, *arguments]
         return subprocess.Popen(command, pass_fds=(options,), env=environment(), **popen_options)
     except OSError as error:
         raise _missing(program) from error
