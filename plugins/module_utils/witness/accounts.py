@@ -7,11 +7,14 @@ Run as a program, it updates the file from a JSON list on stdin, and prints whet
 from __future__ import annotations
 
 import argparse
+import collections
 import hashlib
 import hmac
 import json
 import os
 import sys
+import threading
+import time
 from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
@@ -22,6 +25,7 @@ CONTROL, KEEPER, MONITOR, REJOIN, REPLICATION = "control", "keeper", "monitor", 
 ``replication`` stands for all accounts that consist of its user name and a number.
 """
 _ITERATIONS = 100_000
+_REMEMBERED, _QUEUE_TIMEOUT, _PAUSE_FACTOR = 256, 5.0, 3
 
 Account = Mapping[str, Any]
 
@@ -55,29 +59,49 @@ def updated(stored: Sequence[Account], wanted: Sequence[Account], *, keep_old: b
 
 
 class Authenticator:
-    """Checks logins against the file, which it reads each time. A verified password is not hashed slowly again."""
+    """Checks logins against the file, which it reads each time.
+
+    Wrong passwords must not take CPU time from mysqld. So the result of a slow hash is remembered, only one runs at a
+    time, and a pause follows each that fails. A client whose password is already known waits for none of that.
+    """
 
     def __init__(self, path: str) -> None:
         self._path = path
         self._key = os.urandom(32)
         self._verified: dict[str, bytes] = {}
+        self._refused: collections.deque[tuple[str, bytes]] = collections.deque(maxlen=_REMEMBERED)
+        self._hashing = threading.Lock()
 
     def role(self, user: str, password: bytes) -> Optional[str]:
         """Return the account's role, or None if the login is refused.
 
-        :raises OSError, ValueError: the file is unreadable.
+        :raises OSError, ValueError: the file is unreadable, or too many logins are waiting.
         """
         digest = hmac.digest(self._key, password, "sha256")
         accounts = [account for account in read(self._path) if _is_for(account, user)]
         hashes = [(hashed, str(account["role"])) for account in accounts for hashed in account["hashes"]]
+        verified = dict(self._verified)
         for hashed, role in hashes:
-            if hmac.compare_digest(self._verified.get(hashed, b""), digest):
+            if hmac.compare_digest(verified.get(hashed, b""), digest):
                 return role
-        for hashed, role in hashes:
-            if _matches(password, hashed):
-                self._verified[hashed] = digest
-                return role
-        return None
+        # Only one password has a given hash.
+        unknown = [(hashed, role) for hashed, role in hashes if hashed not in verified]
+        return next((role for hashed, role in unknown if self._verify(password, digest, hashed)), None)
+
+    def _verify(self, password: bytes, digest: bytes, hashed: str) -> bool:
+        if not self._hashing.acquire(timeout=_QUEUE_TIMEOUT):
+            raise TimeoutError("too many logins are waiting")
+        try:
+            if hashed not in self._verified and (hashed, digest) not in self._refused:
+                began = time.thread_time()
+                if _matches(password, hashed):
+                    self._verified[hashed] = digest
+                else:
+                    self._refused.append((hashed, digest))
+                    time.sleep((time.thread_time() - began) * _PAUSE_FACTOR)
+            return hmac.compare_digest(self._verified.get(hashed, b""), digest)
+        finally:
+            self._hashing.release()
 
 
 def _is_for(account: Account, user: str) -> bool:

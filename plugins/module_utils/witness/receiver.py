@@ -213,7 +213,8 @@ class Receiver(threading.Thread):
             except OSError as error:
                 full = error.errno in (errno.ENOSPC, errno.EDQUOT)
                 message = f"cannot write to {self._tail.directory}: {error.strerror}"
-                raise _Failure(WITNESS_FULL if full else DISK_ERROR, message, fatal=not full) from error
+                passes = full or error.errno in (errno.EMFILE, errno.ENFILE)
+                raise _Failure(WITNESS_FULL if full else DISK_ERROR, message, fatal=not passes) from error
             finally:
                 self._socket, self._progress.queueing, self._progress.queueing_since = None, "", 0.0
                 with contextlib.suppress(OSError):

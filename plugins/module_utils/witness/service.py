@@ -30,7 +30,11 @@ from .wire import Wire
 LOGIN_TIMEOUT = 5.0
 MAX_LOGINS = 64
 """Connections that have not logged in yet. Another one replaces the oldest, so idle ones cannot block a failover."""
-_ACCESS_DENIED = 1045
+MAX_SESSIONS = 64
+"""For each role, so that clients that leak connections cannot lock out a failover."""
+MAX_THREADS = 512
+"""With the limits above, this leaves the receiver enough file descriptors."""
+_ACCESS_DENIED, _TOO_MANY_CONNECTIONS = 1045, 1040
 
 
 class Server:
@@ -51,6 +55,8 @@ class Server:
         )
         self._logging_in: dict[int, socket.socket] = {}
         self._guard = threading.Lock()
+        self._threads = threading.BoundedSemaphore(MAX_THREADS)
+        self._roles: dict[int, str] = {}
 
     def _load_certificate(self) -> None:
         settings = self._witness.config
@@ -68,14 +74,37 @@ class Server:
                 with self._guard:
                     self._logging_in[number] = connection.dup()
                     if len(self._logging_in) > MAX_LOGINS:
-                        with contextlib.closing(self._logging_in.pop(min(self._logging_in))) as oldest:
+                        with (
+                            contextlib.closing(self._logging_in.pop(min(self._logging_in))) as oldest,
+                            contextlib.suppress(OSError),
+                        ):
                             oldest.shutdown(socket.SHUT_RDWR)
             except OSError:
                 if self._listener.fileno() < 0:
                     return
                 continue
             host = str(address[0]).removeprefix("::ffff:")
-            threading.Thread(target=self._serve_client, args=(connection, number, host), daemon=True).start()
+            if self._threads.acquire(blocking=False):
+                try:
+                    threading.Thread(target=self._serve_client, args=(connection, number, host), daemon=True).start()
+                    continue
+                except RuntimeError as error:
+                    log(WARNING, f"cannot serve a client from {host}: {error}")
+                    self._threads.release()
+            self._end_login(number)
+            connection.close()
+
+    def _end_login(self, number: int) -> None:
+        with self._guard:
+            duplicate = self._logging_in.pop(number, None)
+        if duplicate is not None:
+            duplicate.close()
+
+    def _has_room(self, number: int, role: str) -> bool:
+        with self._guard:
+            if sum(each == role for each in self._roles.values()) < MAX_SESSIONS:
+                self._roles[number] = role
+            return number in self._roles
 
     def close(self) -> None:
         with contextlib.closing(self._listener), contextlib.suppress(OSError):
@@ -90,6 +119,9 @@ class Server:
         except OSError:
             pass
         finally:
+            with self._guard:
+                self._roles.pop(number, None)
+            self._threads.release()
             client.socket.close()
 
     def _log_in(self, client: Wire, number: int, host: str) -> Optional[ClientSession]:
@@ -104,13 +136,16 @@ class Server:
             user, password = client.log_in(version, number & 0xFFFFFFFF, self._context)
             role = self._authenticator.role(user, password) if password else None
         finally:
-            with self._guard:
-                duplicate = self._logging_in.pop(number, None)
-            if duplicate is not None:
-                duplicate.close()
+            self._end_login(number)
         if role is None:
             log(WARNING, f"access denied for {user[:64]!r} from {host}")
             client.error(_ACCESS_DENIED, f"Access denied for user {user[:64]!r} on the witness")
+            client.flush()
+            return None
+        if not self._has_room(number, role):
+            client.error(
+                _TOO_MANY_CONNECTIONS, f"Too many connections: the witness serves {MAX_SESSIONS} for each role"
+            )
             client.flush()
             return None
         client.admit()

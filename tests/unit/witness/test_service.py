@@ -7,6 +7,7 @@ import contextlib
 import dataclasses
 import socket
 import threading
+from unittest import mock
 
 import pymysql
 import pytest
@@ -147,3 +148,29 @@ def test_previous_password_is_valid_until_it_is_discarded():
     assert stored(both, "new", True) == both
     assert both[0]["hashes"][1:] == first[0]["hashes"]
     assert stored(both, "new", False)[0]["hashes"] == both[0]["hashes"][:1]
+
+
+def test_wrong_password_is_hashed_at_most_once(config, monkeypatch):
+    hashed, matches = [], accounts._matches
+    monkeypatch.setattr(
+        accounts, "_matches", lambda password, stored: hashed.append(password) or matches(password, stored)
+    )
+    authenticator, right = accounts.Authenticator(config.accounts), PASSWORD.encode()
+    roles = [authenticator.role("control", each) for each in (b"old", b"old", right, b"guess", right)]
+    assert (roles, hashed) == ([None, None, "control", None, "control"], [b"old", right])
+    with authenticator._hashing:
+        assert authenticator.role("control", right) == "control"
+
+
+def test_sessions_of_one_role_do_not_lock_out_another(running, monkeypatch):
+    monkeypatch.setattr(service, "MAX_SESSIONS", 1)
+    with running.connect(accounts.MONITOR), running.connect(), pytest.raises(ConnectFailed) as raised:
+        running.connect(accounts.MONITOR)
+    assert raised.value.errno == 1040
+
+
+def test_listener_survives_a_thread_that_cannot_start(running):
+    with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError), pytest.raises(ConnectFailed):
+        running.connect()
+    with running.connect() as session:
+        assert session.usable
