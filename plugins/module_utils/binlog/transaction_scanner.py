@@ -62,7 +62,7 @@ class TransactionScanner:
                     length_offset = at + _TIMESTAMP_OFFSET + (14 if moment & _HAS_ORIGINAL_TIMESTAMP else 7)
                     total_length = buffer[length_offset]
                     if total_length >= 252:
-                        width = (2, 3, 8)[total_length - 252]
+                        width = (2, 3, 8, 0)[total_length - 252]
                         total_length = int.from_bytes(buffer[length_offset + 1 : length_offset + 1 + width], "little")
                     statements = bool(buffer[at + HEADER_LENGTH] & _MAY_HAVE_STATEMENTS)
                 elif kind == Kind.GTID_TAGGED:
@@ -73,6 +73,8 @@ class TransactionScanner:
                         self._set_format(buffer[at : at + length])
                     at += max(length, HEADER_LENGTH)
                     continue
+                if self.form is None or not HEADER_LENGTH <= length <= total_length:
+                    raise events.malformed(f"GTID event at offset {base + at}", "it has no valid length or format")
                 kept_length = min(total_length, MAX_KEPT_BYTES) if statements else length
                 if at + kept_length > size:
                     break
