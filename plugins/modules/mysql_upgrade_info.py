@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_upgrade_info
-short_description: Check whether the local server can be upgraded to another MySQL series
+short_description: Check whether the local server can be upgraded to another MySQL release
 version_added: 0.1.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
@@ -16,10 +16,13 @@ description:
   - Fails with all reasons at once. Runs as root on the database host.
 options:
   series:
-    description: The release series to upgrade to.
+    description: The release series to upgrade to. Omit it for an upgrade within the series.
     type: str
     choices: ["8.4", "9.7"]
-    required: true
+  release:
+    description: The release to upgrade to, such as V(8.4.6). By default the newest of the series is assumed.
+    type: str
+    default: ""
   options:
     description: The options of mysqld, as C(my_print_defaults mysqld server) prints them.
     type: list
@@ -80,7 +83,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.run impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.series import SERIES
 
 SPEC: dict[str, Any] = {
-    "series": {"type": "str", "choices": list(SERIES), "required": True},
+    "series": {"type": "str", "choices": list(SERIES)},
+    "release": {"type": "str", "default": ""},
     "options": {"type": "list", "elements": "str", "default": []},
     "accept": {"type": "list", "elements": "str", "default": []},
     "socket": {"type": "path", "default": "/run/mysqld/mysqld.sock"},
@@ -88,7 +92,9 @@ SPEC: dict[str, Any] = {
 
 
 def check_server(params: Mapping[str, Any], _check_mode: bool, warn: Callable[[str], None]) -> Outcome:
-    result = check(params["socket"], params["options"], SERIES[params["series"]], params["accept"])
+    result = check(
+        params["socket"], params["options"], SERIES.get(params["series"]), params["accept"], params["release"]
+    )
     for warning in result.warnings:
         warn(warning)
     return Outcome(False, {"version": result.version, "due": result.due})

@@ -39,6 +39,8 @@ class Facts:
     :param float_counters: the FLOAT and DOUBLE columns with AUTO_INCREMENT.
     :param prefix_partitions: the columns of a PARTITION BY KEY that are indexed by a prefix.
     :param nonstandard_keys: the foreign keys that do not reference exactly the columns of a unique key.
+    :param spatial_indexes: as ``table (index)``.
+    :param partition_dates: the bounds of each partition by a date or time column.
     """
 
     version: str
@@ -50,6 +52,8 @@ class Facts:
     float_counters: Sequence[str] = ()
     prefix_partitions: Sequence[str] = ()
     nonstandard_keys: Sequence[str] = ()
+    spatial_indexes: Sequence[str] = ()
+    partition_dates: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
 
 def is_upgraded(version: str, target: Series) -> bool:
@@ -69,9 +73,45 @@ def find_reasons(facts: Facts, target: Series) -> Iterator[Reason]:
         )
         return
     yield from _configuration(facts, target)
+    yield from check_data(facts, target)
+
+
+def check_release(facts: Facts, release: tuple[int, ...]) -> Iterator[Reason]:
+    """Yield the reasons that come from changes within a series. They also hold for an upgrade past that release."""
+    old = version_tuple(facts.version)
+    if old < (8, 0, 31) <= release:
+        reserved = Series((8, 0), (8, 0), frozenset(), frozenset(), frozenset({"INTERSECT"}), frozenset())
+        yield from _definitions(facts.definitions, reserved, "8.0.31 and later")
+    if old < (8, 0, 29) <= release:
+        yield from _if_any(
+            "upgrade_table_unsupported",
+            "from MySQL 8.0.29 on, these tables cannot be opened, because of the delimiters in their partition bounds",
+            (name for name, bounds in facts.partition_dates.items() if _has_unusual_date(bounds)),
+            "Reorganize the partitions with bounds of the form 'YYYY-MM-DD hh:mm:ss'.",
+        )
+    if has_spatial_fix(release) and not has_spatial_fix(old):
+        yield from _if_any(
+            "upgrade_spatial_index",
+            "spatial indexes from before MySQL 8.0.41, 8.4.4 and 9.2 can be corrupt in those releases and later",
+            facts.spatial_indexes,
+            "Drop them beforehand, and create them again afterwards.",
+        )
+
+
+def has_spatial_fix(release: tuple[int, ...]) -> bool:
+    return (8, 0, 41) <= release < (8, 1) or (8, 4, 4) <= release < (9,) or release >= (9, 2)
+
+
+def _has_unusual_date(bounds: str) -> bool:
+    dates = re.findall(r"'(\s*\d+\W+\d+\W+\d+[^']*)'", bounds)
+    return not all(re.fullmatch(r"\d+-\d+-\d+(?:[ T]\d+(?::\d+){0,2}(?:\.\d+)?)?", each) for each in dates)
+
+
+def check_data(facts: Facts, target: Series) -> Iterator[Reason]:
+    """Yield the reasons that lie in the accounts and definitions, and so also hold for a migration."""
     yield from _accounts(facts, target)
     yield from _foreign_keys(facts, target)
-    yield from _definitions(facts.definitions, target)
+    yield from _definitions(facts.definitions, target, target.name)
     yield from _if_any(
         "upgrade_table_unsupported",
         "AUTO_INCREMENT on FLOAT or DOUBLE is no longer supported",
@@ -101,11 +141,15 @@ def _options(facts: Facts) -> Iterator[tuple[str, str]]:
 
 def _configuration(facts: Facts, target: Series) -> Iterator[Reason]:
     # With the prefix loose, mysqld ignores an option that it does not know.
-    names = (name for name, _value in _options(facts))
+    names = {name: re.sub("^(skip|enable|disable|maximum)_", "", name) for name, _value in _options(facts)}
     yield from _if_any(
         "upgrade_option_removed",
         f"MySQL {target.name} would not start with these options",
-        (name for name in names if re.sub("^(skip|enable|disable|maximum)_", "", name) in target.removed_options),
+        (
+            name
+            for name, bare in names.items()
+            if bare in target.removed_options or bare.startswith(target.removed_prefixes)
+        ),
         "Remove them from this host's option files, or from server_settings and run site. To keep one until the"
         " upgrade, prefix it with loose_.",
     )
@@ -114,6 +158,18 @@ def _configuration(facts: Facts, target: Series) -> Iterator[Reason]:
         f"MySQL {target.name} does not have these plugins",
         (name for name in facts.plugins if name.lower() in target.removed_plugins),
         "Uninstall them. Move the keys of a keyring plugin to a component first (docs/encrypted-tablespaces.md).",
+    )
+    ciphers = (
+        (name, cipher.upper())
+        for name, value in _options(facts)
+        if re.fullmatch("(loose_)?(admin_)?(ssl_cipher|tls_ciphersuites)", name)
+        for cipher in filter(None, value.split(":"))
+    )
+    yield from _if_any(
+        "upgrade_cipher_removed",
+        f"MySQL {target.name} rejects these ciphers",
+        (f"{cipher} ({name})" for name, cipher in ciphers if target.ciphers and cipher not in target.ciphers),
+        "Remove them from that option, or remove the option.",
     )
     if facts.fast_shutdown == _NO_CLEAN_SHUTDOWN:
         yield Reason(
@@ -157,7 +213,7 @@ def _foreign_keys(facts: Facts, target: Series) -> Iterator[Reason]:
     )
 
 
-def _definitions(definitions: Sequence[Definition], target: Series) -> Iterator[Reason]:
+def _definitions(definitions: Sequence[Definition], target: Series, release: str) -> Iterator[Reason]:
     unparsable, names, calls = [], [], []
     for each in definitions:
         code, quoted = split_sql(each.statement, each.sql_mode)
@@ -171,22 +227,21 @@ def _definitions(definitions: Sequence[Definition], target: Series) -> Iterator[
         calls += [f"{each.title} ({name})" for name in called & target.removed_functions]
     yield from _if_any(
         "upgrade_syntax_removed",
-        f"MySQL {target.name} would not start, because it cannot parse",
+        f"MySQL {release} would not start, because it cannot parse",
         unparsable,
         "Recreate them: put a reserved word into backticks, and use the REPLICA and SOURCE forms of a statement.",
     )
     yield from _if_any(
         "upgrade_function_removed",
-        f"these call a function that MySQL {target.name} does not have built in",
+        f"these call a function that MySQL {release} does not have built in",
         calls,
         "Rewrite them, for example with SHA2(). See docs/upgrade.md.",
     )
     yield from _if_any(
         "upgrade_reserved_word",
-        f"these names are reserved words in MySQL {target.name}, so a query that does not quote them will fail",
+        f"these names are reserved words in MySQL {release}, so a query that does not quote them will fail",
         names,
-        "Rename them, or check that your applications quote them and add -e"
-        " mysql_ha_upgrade_accept=upgrade_reserved_word.",
+        "Rename them, or check that your applications quote them.",
     )
 
 

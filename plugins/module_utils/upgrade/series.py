@@ -2,7 +2,7 @@
 """What each LTS series removed or reserved since the one before it. Pure.
 
 The options and reserved words are the differences between real servers (8.0.33, 8.4.2 and 9.7.4), plus the options of
-the plugins that were removed.
+the plugins that were removed, Percona's among them.
 """
 
 from __future__ import annotations
@@ -21,6 +21,8 @@ class Series:
 
     :param oldest: the oldest series whose data directory it upgrades.
     :param removed_syntax: a regular expression for upper-case SQL without strings and comments.
+    :param removed_prefixes: of whole families of removed options.
+    :param ciphers: the only TLS ciphers that it accepts; empty if it has not restricted them further.
     :param has_native_password: ``mysql_native_password`` can still be enabled.
     :param restricts_foreign_keys: it is the first series with ``restrict_fk_on_non_standard_key``.
     """
@@ -32,6 +34,8 @@ class Series:
     reserved_words: frozenset[str]
     removed_functions: frozenset[str]
     removed_syntax: str = ""
+    removed_prefixes: tuple[str, ...] = ()
+    ciphers: frozenset[str] = frozenset()
     has_native_password: bool = False
     restricts_foreign_keys: bool = False
 
@@ -51,9 +55,20 @@ _ALL = (
             keyring_encrypted_file_data keyring_encrypted_file_password keyring_file_data language
             log_bin_use_v1_row_events master_info_file master_info_repository new no_dd_upgrade old
             old_style_user_limits relay_log_info_file relay_log_info_repository show_old_temporals
-            slave_rows_search_algorithms ssl transaction_write_set_extraction"""
+            slave_rows_search_algorithms ssl transaction_write_set_extraction authentication_fido_rp_id"""
         ),
-        removed_plugins=_words("authentication_fido daemon_memcached keyring_encrypted_file keyring_file keyring_oci"),
+        removed_plugins=_words(
+            """authentication_fido daemon_memcached keyring_encrypted_file keyring_file keyring_oci
+            audit_log_filter binlog_utils_udf data_masking keyring_vault"""
+        ),
+        removed_prefixes=("daemon_memcached_", "innodb_api_", "keyring_oci_", "keyring_vault_"),
+        ciphers=_words(
+            """ECDHE-ECDSA-AES128-GCM-SHA256 ECDHE-ECDSA-AES256-GCM-SHA384 ECDHE-ECDSA-CHACHA20-POLY1305
+            ECDHE-ECDSA-AES128-CCM ECDHE-ECDSA-AES256-CCM ECDHE-RSA-AES128-GCM-SHA256 ECDHE-RSA-AES256-GCM-SHA384
+            ECDHE-RSA-CHACHA20-POLY1305 DHE-RSA-AES128-GCM-SHA256 DHE-RSA-AES256-GCM-SHA384 DHE-RSA-AES128-CCM
+            DHE-RSA-AES256-CCM DHE-RSA-CHACHA20-POLY1305 TLS_AES_128_GCM_SHA256 TLS_AES_256_GCM_SHA384
+            TLS_CHACHA20_POLY1305_SHA256 TLS_AES_128_CCM_SHA256"""
+        ),
         reserved_words=_words("MANUAL PARALLEL QUALIFY TABLESAMPLE"),
         removed_functions=_words("WAIT_UNTIL_SQL_THREAD_AFTER_GTIDS"),
         removed_syntax=r"\b(?:(?:START|STOP|RESET) SLAVE|SHOW SLAVE (?:STATUS|HOSTS)|CHANGE MASTER TO|RESET MASTER"
@@ -75,3 +90,8 @@ _ALL = (
     ),
 )
 SERIES: Mapping[str, Series] = {each.name: each for each in _ALL}
+
+
+def series_between(old: tuple[int, ...], new: tuple[int, ...]) -> list[Series]:
+    """Return the series whose changes lie between two releases. An innovation release counts as the next LTS series."""
+    return [each for each in _ALL if old[:2] < new[:2] and old[:2] < each.number and each.oldest < new[:2]]

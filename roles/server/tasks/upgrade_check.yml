@@ -1,5 +1,5 @@
 ---
-# Entry point: upgrade_look for a database host, after the compatibility checks if a series is named.
+# Entry point: upgrade_look for a database host, with the compatibility checks.
 - name: Upgrade | Check the compatibility with the new series
   when: __server_upgrade_series != ''
   block:
@@ -23,7 +23,7 @@
         # Other values are left out, because they may be secret.
         options: >-
           {{ __server_print_defaults.stdout.splitlines()
-             | map('regex_replace', '^(--(?![a-z_-]*(native.password|authentication.policy|restrict.fk))[^=]*)=.*', '\1') | list }}
+             | map('regex_replace', '^(--(?![a-z_-]*(native.password|authentication.policy|restrict.fk|cipher))[^=]*)=.*', '\1') | list }}
         accept: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_accept') }}"
         socket: "{{ server_socket }}"
       register: __server_compatible
@@ -32,3 +32,12 @@
 
 - name: Upgrade | Look for the new release
   ansible.builtin.include_tasks: upgrade_look.yml
+
+- name: Upgrade | Check the changes within the series
+  lossless.mysql_ha.mysql_upgrade_info:
+    release: "{{ '' if server_upgrade_tasks else server_upgrade_release }}"
+    accept: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_accept') }}"
+    socket: "{{ server_socket }}"
+  vars:
+    ansible_python_interpreter: "{{ server_python }}"
+  when: __server_upgrade_series == '' and server_upgrade_due | bool

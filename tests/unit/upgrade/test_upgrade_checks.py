@@ -7,7 +7,12 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade import run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks import Definition, Facts, find_reasons
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks import (
+    Definition,
+    Facts,
+    check_release,
+    find_reasons,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.series import SERIES
 
 NATIVE = {"app@%": "mysql_native_password"}
@@ -41,6 +46,10 @@ def codes(series, **facts):
         ("8.4", {"accounts": NATIVE, "options": ["--loose-mysql-native-password=OFF"]}, ["authentication_removed"]),
         ("9.7", {"accounts": NATIVE, "options": ["--loose_mysql_native_password=ON"]}, ["authentication_removed"]),
         ("8.4", {"options": ["--authentication_policy=mysql_native_password,,"]}, ["authentication_removed"]),
+        ("8.4", {"plugins": ["keyring_vault"]}, ["plugin_removed"]),
+        ("8.4", {"options": ["--innodb-api-enable-binlog"]}, ["option_removed"]),
+        ("8.4", {"options": ["--admin-ssl-cipher=ECDHE-RSA-AES128-GCM-SHA256:AES128-SHA"]}, ["cipher_removed"]),
+        ("8.4", {"options": ["--tls_ciphersuites=TLS_AES_128_GCM_SHA256", "--ssl_cipher="]}, []),
         ("8.4", {"fast_shutdown": "2"}, ["needs_clean_shutdown"]),
         ("8.4", {"float_counters": ["a.b.c"], "prefix_partitions": ["a.d.e"]}, ["table_unsupported"] * 2),
     ],
@@ -133,3 +142,24 @@ def test_nonstandard_foreign_key_passes_on_a_server_that_allows_it(options, refu
 
 def test_nonstandard_foreign_key_does_not_stop_a_series_that_already_restricts_it():
     assert not foreign_key_reasons([(False, "a")], "a", series="9.7")
+
+
+SPATIAL, INTERSECT = {"spatial_indexes": ["a.b (c)"]}, {"definitions": [Definition("p", "SELECT 1 AS intersect")]}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "facts", "expected"),
+    [
+        ("8.0.40", (8, 0, 41), SPATIAL, ["spatial_index"]),
+        ("8.4.3", (9, 7, 0), SPATIAL, ["spatial_index"]),
+        ("8.0.41", (8, 4, 6), SPATIAL, []),
+        ("8.0.33", (8, 4, 2), SPATIAL, []),
+        ("8.0.30", (8, 4, 2), INTERSECT, ["syntax_removed"]),
+        ("8.0.31", (8, 4, 2), INTERSECT, []),
+        ("8.0.28", (8, 0, 29), {"partition_dates": {"p": "'2020/01/02'"}}, ["table_unsupported"]),
+        ("8.0.28", (8, 0, 29), {"partition_dates": {"p": "'2020-01-02 03.04.05'"}}, ["table_unsupported"]),
+        ("8.0.28", (8, 0, 29), {"partition_dates": {"p": "'2020-01-02 03:04:05.6','eu',MAXVALUE"}}, []),
+    ],
+)
+def test_changes_within_a_series(old, new, facts, expected):
+    assert [each.code.removeprefix("upgrade_") for each in check_release(Facts(old, **facts), new)] == expected
