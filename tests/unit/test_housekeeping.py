@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.record import verdicts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import facts, findings
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import conntrack, facts, findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping.harmless_errant import changes_no_data
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.full_check import FullCheck, with_rejections
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.event_states import Event, Record, plan
@@ -79,3 +81,23 @@ def test_expired_certificates_stay_in_the_status():
     last = FullCheck(1, 7, hosts={"db1": HostReport(certificates={"server": 2})})
     found = with_rejections(FullCheck(3, 0, rejecting={"db1": "certificate has expired"}), last, 7)
     assert (found.revision, found.hosts) == (7, last.hosts) and "has expired" in found.risks[0]
+
+
+def test_connection_tracking_table_is_enlarged_and_watched(tmp_path):
+    assert conntrack.usage(tmp_path) is None
+    for name, value in {"count": 60_000, "max": 65_536, "buckets": 16_384}.items():
+        (tmp_path / f"nf_conntrack_{name}").write_text(f"{value}\n")
+    assert [code for code, _text in findings.of_conntrack(conntrack.usage(tmp_path))] == ["conntrack_table_full"]
+    for memory in (4 << 30, 1 << 30):
+        conntrack.enlarge(memory, tmp_path)
+        assert (tmp_path / "nf_conntrack_max").read_text() == "524288"
+    assert not list(findings.of_conntrack(conntrack.usage(tmp_path)))
+
+
+def test_paths_that_cannot_be_read_are_reported(tmp_path):
+    session = mock.Mock()
+    session.one.side_effect = [
+        {"ca": f"{tmp_path}/ca.pem", "cert": __file__},
+        {"data": f"{tmp_path}/", "log": f"{tmp_path}/logs/bin"},
+    ]
+    assert facts.unreadable_paths(session) == [f"{tmp_path}/ca.pem", f"{tmp_path}/logs"]

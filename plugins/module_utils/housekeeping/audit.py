@@ -15,7 +15,7 @@ from ..server.session import Session
 from ..server.state import HostReport
 from ..server.table_list import read_tables
 from ..server.unfit_tables import table_findings
-from . import config, facts, findings
+from . import config, conntrack, facts, findings
 from .config import WITHIN, Config
 from .findings import Finding
 
@@ -45,6 +45,7 @@ class Audit:
         self._certificates: dict[str, float] = {}
         self._disks: Sequence[facts.Disk] = ()
         self._skipped: Sequence[str] = ()
+        self._unreadable: Sequence[str] = ()
         self._of_primary: Sequence[Finding] = ()
         self.settings: Optional[Config] = None
         self.readers: Sequence[str] = ()
@@ -78,6 +79,7 @@ class Audit:
         if now >= self._host_due:
             self._certificates = {**facts.certificates(session), **self._others(session)}
             self._skipped = [] if role["writable"] else facts.skipped_terms(session)
+            self._unreadable = facts.unreadable_paths(session)
             self._disks, self._host_due = facts.disks(facts.directories(session)), now + _HOST_EVERY
         differing = []
         if role["writable"]:
@@ -86,18 +88,21 @@ class Audit:
             self._of_primary = ()
             entries = differing_tables.read(session, within=WITHIN)
             differing = sorted(".".join(each[1:]) for each in entries if each.server_uuid == role["server_uuid"])
+        tracked = conntrack.usage()
         found = [
             *findings.of_differing(settings.name, differing),
             *findings.of_skipped_terms(settings.name, self._skipped),
             *findings.of_certificates(self._certificates, settings.renew_before_days, time.time()),
             *findings.of_disks(self._disks),
+            *findings.of_unreadable(self._unreadable),
+            *findings.of_conntrack(tracked),
             *self._of_primary,
         ]
         if self.readers and facts.compresses(session):
             found.append(findings.of_compression(self.readers))
         warnings = tuple(f"{text} [{code}]" for code, text in found if code not in settings.ignore)
         free = min((round(each.free_share, 3) for each in self._disks), default=None)
-        self.report = HostReport(warnings, bool(differing), self._certificates, free)
+        self.report = HostReport(warnings, bool(differing), self._certificates, free, tracked)
 
     def _poll_primary(self, session: Session, settings: Config, now: float) -> None:
         differing_tables.forget_dropped(session, within=WITHIN)

@@ -20,7 +20,7 @@ _PATHS = """SELECT @@GLOBAL.datadir AS data, @@GLOBAL.log_bin_basename AS log, @
 _LOADED = """SELECT VALUE AS value FROM performance_schema.tls_channel_status
     WHERE PROPERTY = 'Ssl_server_not_after' AND VALUE <> ''"""
 _CHAINS = "SELECT @@GLOBAL.ssl_ca AS ca, @@GLOBAL.ssl_cert AS cert"
-_PRIVILEGED = """WITH RECURSIVE holder (user, host) AS (
+BYPASS_FENCING = """WITH RECURSIVE holder (user, host) AS (
         SELECT User, Host FROM mysql.user WHERE Super_priv = 'Y'
         UNION SELECT USER, HOST FROM mysql.global_grants WHERE PRIV IN ('CONNECTION_ADMIN', 'SYSTEM_USER')
         UNION SELECT TO_USER, TO_HOST FROM holder JOIN mysql.role_edges ON (FROM_USER, FROM_HOST) = (user, host))
@@ -61,8 +61,15 @@ def directories(session: Session, *, within: float = WITHIN) -> list[str]:
     return [os.path.dirname(path) for path in session.one(_PATHS, within=within).values() if path]
 
 
+def unreadable_paths(session: Session) -> list[str]:
+    """Return those that ``disks`` and ``certificates`` must leave out. The unit does not see /home."""
+    files = filter(None, session.one(_CHAINS, within=WITHIN).values())
+    unseen = {path for path in directories(session) if not disks([path])}
+    return sorted(unseen.union(path for path in files if not os.access(path, os.R_OK)))
+
+
 def disks(paths: Iterable[str]) -> list[Disk]:
-    """Return one entry for each file system. The unit does not see a directory below /home."""
+    """Return one entry for each file system."""
     found: dict[int, Disk] = {}
     for path in paths:
         with contextlib.suppress(OSError, ZeroDivisionError):
@@ -90,7 +97,7 @@ def _foreign(session: Session, config: Config, query: str) -> list[str]:
 
 
 def accounts_that_bypass_fencing(session: Session, config: Config) -> list[str]:
-    return _foreign(session, config, _PRIVILEGED)
+    return _foreign(session, config, BYPASS_FENCING)
 
 
 def binlog_readers(session: Session, config: Config) -> list[str]:

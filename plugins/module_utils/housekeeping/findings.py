@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import time
-from typing import Iterable, Iterator, Mapping, Sequence
+from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ..server.unfit_tables import listed
 from ..topology.lineage import rebuild_command
@@ -16,6 +16,7 @@ Finding = tuple[str, str]
 _WARN_SHARE, _WARN_SHARE_OF_CA = 0.7, 3.0
 """Multiples of the renewal period: by default 21 days, once the renewal is overdue, and 90."""
 _LOW_SHARE, _PLENTY = 0.1, 100 << 30
+_CONNTRACK_SHARE = 0.8
 
 
 def of_certificates(expiry: Mapping[str, float], renew_before_days: float, now: float) -> Iterator[Finding]:
@@ -34,6 +35,21 @@ def of_disks(disks: Iterable[Disk]) -> Iterator[Finding]:
     for share, free, directory in disks:
         if share < _LOW_SHARE and free < _PLENTY:
             yield "disk_space_low", f"{directory} has {format_size(free)} free ({share:.0%}). Free or add disk space"
+
+
+def of_unreadable(paths: Sequence[str]) -> Iterator[Finding]:
+    if paths:
+        text = f"cannot read {listed(paths)}, so free space or expiry is not checked there. Monitor that in another way"
+        yield "path_not_checked", text
+
+
+def of_conntrack(used: Optional[float]) -> Iterator[Finding]:
+    if used is not None and used >= _CONNTRACK_SHARE:
+        yield (
+            "conntrack_table_full",
+            f"its connection tracking table is {used:.0%} full, and then drops new connections to every port. Raise"
+            " net.netfilter.nf_conntrack_max, or use connection pools",
+        )
 
 
 def of_accounts(accounts: Sequence[str]) -> Iterator[Finding]:

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import contextlib
 import re
-from typing import Callable, Iterator, Optional
+from typing import Callable, Optional
 
 from ..gtid import EMPTY, GtidSet
-from ..server import locks, schema
+from ..server import binlog_listing, locks, schema
 from ..server.executed import executed
 from ..server.session import ConnectFailed, Row, Session, get_dialect
 from ..server.state import Member
@@ -20,7 +20,6 @@ from .config import WITHIN
 
 MOST = 10_000
 """More errant transactions than this are not examined."""
-_PAGE = 1000
 _NO_DATA = re.compile(
     r"(use `([^`]|``)*`; )?(\s|/\*(?![!+])((?!\*/).)*\*/)*(FLUSH|(ANALYZE|OPTIMIZE)\s+TABLES?)\s",
     re.IGNORECASE | re.DOTALL,
@@ -40,24 +39,16 @@ def changes_no_data(event: Row) -> bool:
     return event["Event_type"] == "Query" and bool(_NO_DATA.match(str(event["Info"])))
 
 
-def _events(session: Session, file: str, position: int) -> Iterator[Row]:
-    while True:
-        rows = session.query(f"SHOW BINLOG EVENTS IN %s FROM {position} LIMIT {_PAGE}", (file,), within=6 * WITHIN)
-        yield from rows
-        if len(rows) < _PAGE or rows[-1]["End_log_pos"] <= position:
-            return
-        position = int(rows[-1]["End_log_pos"])
-
-
 def find_harmless(session: Session, gtids: GtidSet, since: Optional[Position] = None) -> set[str]:
     """Return those of these transactions that the binlog shows to be harmless. None was logged before ``since``."""
     found = set()
     for file in reversed([row["Log_name"] for row in session.query("SHOW BINARY LOGS", within=WITHIN)]):
         if not gtids:
             break
-        before = GtidSet.parse(session.one("SHOW BINLOG EVENTS IN %s LIMIT 1, 1", (file,), within=WITHIN)["Info"])
+        before = binlog_listing.previous_gtids(session, file, within=WITHIN)
         inside, gtids = gtids - before, gtids & before
-        events = _events(session, file, since[1] if since and since[0] == file else 4)
+        position = since[1] if since and since[0] == file else 4
+        events = binlog_listing.events(session, file, position, complete=False, within=6 * WITHIN)
         while inside and (event := next(events, None)):
             named = _GTID.search(str(event["Info"])) if event["Event_type"] == "Gtid" else None
             if named and named[1][:36] in inside.uuids and GtidSet.parse(named[1]) <= inside:

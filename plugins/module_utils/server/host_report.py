@@ -18,7 +18,13 @@ def serialize(report: HostReport) -> str:
 
 def from_json(values: Mapping[str, Any]) -> HostReport:
     certificates = {str(name): float(at) for name, at in dict(values["certificates"]).items()}
-    return HostReport(tuple(map(str, values["warnings"])), bool(values["differs"]), certificates, values["free_disk"])
+    return HostReport(
+        tuple(map(str, values["warnings"])),
+        bool(values["differs"]),
+        certificates,
+        values["free_disk"],
+        values.get("conntrack"),
+    )
 
 
 def find(texts: Iterable[str]) -> Optional[HostReport]:
@@ -42,4 +48,8 @@ def warnings(observation: Observation) -> list[str]:
 def as_status(report: Optional[HostReport]) -> dict[str, Any]:
     """Return its keys of a member in the manager's status."""
     known = report or HostReport()
-    return {"certificates": dict(known.certificates), "free_disk_ratio": known.free_disk}
+    return {
+        "certificates": dict(known.certificates),
+        "free_disk_ratio": known.free_disk,
+        "conntrack_ratio": known.conntrack,
+    }

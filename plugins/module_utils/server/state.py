@@ -299,13 +299,15 @@ class HostReport:
     """What the keeper or the group service has found on its server (``housekeeping``).
 
     ``differs``: a consistency check has found other rows than on the primary. ``certificates``: their expiry by name,
-    in epoch seconds. ``free_disk``: the free share of its fullest file system.
+    in epoch seconds. ``free_disk``: the free share of its fullest file system. ``conntrack``: the used share of
+    its connection tracking table.
     """
 
     warnings: tuple[str, ...] = ()
     differs: bool = False
     certificates: Mapping[str, float] = dataclasses.field(default_factory=dict)
     free_disk: Optional[float] = None
+    conntrack: Optional[float] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -431,6 +433,10 @@ class ServerState:
         named = (self.settings.get(f"group_replication_{each}", "") for each in ("group_name", "view_change_uuid"))
         return [each.lower() for each in named if each not in ("", "AUTOMATIC")]
 
+    def required_mode(self, acknowledgement: str) -> str:
+        """Return the mode by which to judge its settings. Before a migration's cutover, it syncs no relay log."""
+        return MEMORY if MIGRATION_CHANNEL in self.channels else acknowledgement
+
     @property
     def other_channels(self) -> tuple[str, ...]:
         """Return the non-default channels. The collection does not read what they receive or acknowledge."""
@@ -460,7 +466,7 @@ NEXT_STEP: Mapping[str, str] = {
     UNREACHABLE: "Check the host name, the address and the route.",
     LOGIN_FAILED: "Check the account, its password and the host it may connect from. "
     "If the password has expired, run the playbook lossless.mysql_ha.site.",
-    TLS_FAILED: "Check the certificate's dates and names and the CA file.",
+    TLS_FAILED: "Check that the server has TLS enabled, its certificate's dates and names, and the CA file.",
     NOT_SUPPORTED: "Use MySQL 8.0.26 or later.",
     FAILED: "If the error names a privilege, run the playbook lossless.mysql_ha.site. "
     "Otherwise see the server's error log; it may have run out of connections.",

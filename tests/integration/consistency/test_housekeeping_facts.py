@@ -41,7 +41,7 @@ def test_only_flush_is_harmless_across_pages_and_files(pair, primary, monkeypatc
         pair.primary.sql(f"SET binlog_transaction_compression = {compression}", *statements)
         return GtidSet.parse(pair.primary.value("@@GLOBAL.gtid_executed")) - before
 
-    monkeypatch.setattr(harmless_errant, "_PAGE", 3)
+    monkeypatch.setattr(harmless_errant.binlog_listing, "_PAGE", 3)
     insert = "INSERT INTO shop.t VALUES ()"
     first, data = commit("FLUSH STATUS"), commit(insert, "FLUSH BINARY LOGS", insert, "TRUNCATE shop.t", insert)
     last = commit("USE shop", "FLUSH SLOW LOGS")

@@ -429,7 +429,7 @@ def test_alert_rules_and_dashboard_use_existing_metrics() -> None:
     every = {"ledger": cluster(backups=copied(), last_recovery=recovery(), failover={"possible": True})}
     every["ledger"]["failover"].update(backlog_s=0.0, max_lag_s=2.0)
     every["ledger"]["members"]["db3"].update(witness=True, witness_bytes=1, witness_limit_bytes=2, unreplicated=0)
-    every["ledger"]["members"]["db2"].update(certificates={"CA": NOW}, free_disk_ratio=0.5)
+    every["ledger"]["members"]["db2"].update(certificates={"CA": NOW}, free_disk_ratio=0.5, conntrack_ratio=0.1)
     known = samples(metrics.render(status({**STATES, **every}), (), NOW))
     for path in (Path(__file__).resolve().parents[3] / "extensions" / "monitoring").iterdir():
         assert not set(re.findall(r"mysql_ha_\w+", path.read_text())).difference(known), path.name

@@ -612,7 +612,7 @@ def test_status_has_documented_shape(tmp_path: Path) -> None:
         }  # fmt: skip
         members = cluster["members"]
         assert set(members["db1"]) == {
-            "certificates", "free_disk_ratio",
+            "certificates", "free_disk_ratio", "conntrack_ratio",
             "address", "zone", "city", "role", "answer", "answered_at", "writable", "receiver", "source", "lag_s",
             "message", "acknowledges", "out_of_service", "stuck", "loose_since", "returning", "doing", "backlog_s",
             "applies_nothing_s", "read_replica", "replication_delay_s", "never_promote", "errant",

@@ -217,6 +217,12 @@ def _members(rows: Sequence[severity.Row]) -> Iterator[Family]:
         [(labels, _number(member.get("free_disk_ratio"))) for labels, member, _primary in every],
     )
     yield (
+        "mysql_ha_member_conntrack_used_ratio",
+        "gauge",
+        "Used share of the connection tracking table on the member's host.",
+        [(labels, _number(member.get("conntrack_ratio"))) for labels, member, _primary in every],
+    )
+    yield (
         "mysql_ha_certificate_expiry_time_seconds",
         "gauge",
         "When the certificate of a server, its CA, a witness or a Router expires, since the epoch.",
