@@ -7,9 +7,14 @@
 - name: Wait until every member has started
   lossless.mysql_ha.mysql_topology_info:
   register: bring_back_before
-  until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0
+  until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0 or bring_back_before.restart_loops | length > 0
   retries: 60
   delay: 1
+
+- name: Stop at a restart loop
+  ansible.builtin.import_tasks: refuse_restart_loop.yml
+  vars:
+    waited_topology: "{{ bring_back_before }}"
 
 - name: Wait for the automatic rejoin, which may be a clone
   delegate_to: "{{ bring_back_member.name }}"
@@ -19,7 +24,11 @@
     waited=0
     while [ $waited -lt 30 ] && [ -n "$(systemctl list-jobs --no-legend 'mysql*' lossless-mysql-ha-rejoin.service)" ] ||
       { [ $waited -lt 3600 ] && [ -e /var/lib/lossless-mysql-ha/rejoin/clone.json ]; }
-    do sleep 1; waited=$((waited + 1)); done
+    do
+      # The next task reports a restart loop.
+      [ -z "$(find /run/lossless-mysql-ha-failed-starts -newermt '-5 seconds' 2>/dev/null)" ] || break
+      sleep 1; waited=$((waited + 1))
+    done
   changed_when: false
   loop: "{{ query('lossless.mysql_ha.members') }}"
   loop_control:
@@ -29,9 +38,14 @@
 - name: Wait until every member is reachable
   lossless.mysql_ha.mysql_topology_info:
   register: bring_back_before
-  until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0
+  until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0 or bring_back_before.restart_loops | length > 0
   retries: 60
   delay: 1
+
+- name: Stop at a restart loop
+  ansible.builtin.import_tasks: refuse_restart_loop.yml
+  vars:
+    waited_topology: "{{ bring_back_before }}"
 
 - name: Show the errant transactions
   ansible.builtin.debug:

@@ -9,7 +9,13 @@
   register: rolling_topology
   until: >-
     rolling_topology.verdict | default('') in ['lossless', 'group_ok', 'group_ok_no_tolerance']
+    or rolling_topology.restart_loops | default([]) | length > 0
     or (rolling_topology.verdict | default('') == 'lossless_at_risk'
         and rolling_topology.reasons | reject('match', '[^ ]+: [a-z_]+ is [^ ]+, not ') | list | length == 0)
   retries: "{{ rolling_retries | default(lookup('lossless.mysql_ha.value', 'mysql_ha_reboot_timeout') // 2) }}"
   delay: 1
+
+- name: Stop at a restart loop
+  ansible.builtin.import_tasks: refuse_restart_loop.yml
+  vars:
+    waited_topology: "{{ rolling_topology }}"

@@ -12,7 +12,14 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   register: upgrade_topology
-  until: upgrade_topology.verdict | default('') in ['lossless', 'lossless_at_risk', 'group_ok', 'group_ok_no_tolerance']
+  until: >-
+    upgrade_topology.restart_loops | default([]) | length > 0
+    or upgrade_topology.verdict | default('') in ['lossless', 'lossless_at_risk', 'group_ok', 'group_ok_no_tolerance']
   retries: 60
   delay: 1
   when: not ansible_check_mode
+
+- name: Stop at a restart loop
+  ansible.builtin.import_tasks: refuse_restart_loop.yml
+  vars:
+    waited_topology: "{{ upgrade_topology }}"

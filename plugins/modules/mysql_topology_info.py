@@ -147,6 +147,11 @@ summary:
   returned: always
   type: list
   elements: str
+restart_loops:
+  description: The error of each member whose mysqld was seen to fail at every start.
+  type: list
+  elements: str
+  returned: success
 host_warnings:
   description:
     - The keepers' warnings about certificates, disk space, tables, accounts, scheduled events and binlog readers. Those
@@ -175,7 +180,7 @@ slowest_ms:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import cluster as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import host_report, keeper_report
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import host_report, keeper_report, restart_loop
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
     diagnose,
     group_replication_refusals,
@@ -206,6 +211,7 @@ def read_topology(params, check_mode, warn):
     outages, risks = keeper_report.findings(reports, diagnosis.primary)
     found["routing_problems"] = [*outages, *risks]
     found["summary"] += [f"Client routing: {problem}." for problem in found["routing_problems"]]
+    found["restart_loops"] = [each.message for each in observation.silent.values() if restart_loop.MARK in each.message]
     found["host_warnings"] = host_report.warnings(observation)
     found["summary"] += [f"WARNING: {warning}" for warning in found["host_warnings"]]
     if group_replication_refusals(observation):

@@ -19,7 +19,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError, defect
 from ..gtid import GtidSet
-from ..server import replica_threads, xa
+from ..server import replica_threads, restart_loop, xa
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import CloneLogin, ConnectFailed, Session, StatementFailed
 from . import progress as clone_progress
@@ -319,10 +319,10 @@ def follow(
     :param name: the recipient's name.
     :param connect: returns a connection to the recipient.
     :param statement: the CLONE statement, if this process issued it.
-    :param leave: called with the progress and the seconds spent in this call; when it returns true, this
+    :param should_pause: called with the progress and the seconds spent in this call; when it returns true, this
         function returns the state to resume from.
     :param progress: called on each poll; may raise to abort.
-    :param say: receives a progress line and the values behind it.
+    :param report_progress: receives a progress line and the values behind it.
     :returns: a connection to the recipient, whose ``clone_status`` reports completion.
     :raises HaError: ``clone_failed``, ``no_supervisor``, ``not_back_after_clone``, ``clone_timed_out``.
     """
@@ -450,8 +450,9 @@ class _Monitor:
     def away(self, error: HaError, now: float) -> None:
         """Record that the recipient is unreachable.
 
-        :raises HaError: it has been unreachable for too long.
+        :raises HaError: it has been unreachable for too long, or is in a restart loop.
         """
+        restart_loop.check(error)
         if self._away_since is None:
             self._away_since = now
         if now - self._away_since < self.restart_within:

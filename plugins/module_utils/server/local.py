@@ -23,12 +23,12 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import account_change, keyring, local_account
+from . import account_change, keyring, local_account, restart_loop
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
 from .settings import HAS_SIDECAR, drift, filters
-from .state import ACKNOWLEDGEMENTS, ON, WITNESS, ServerState
+from .state import ACKNOWLEDGEMENTS, MIGRATION_CHANNEL, ON, WITNESS, ServerState
 
 PRIMARY, REPLICA, STANDALONE = "primary", "replica", "standalone"
 
@@ -100,7 +100,7 @@ def describe(
     would request a restart forever.
     """
     differs = pending(options, running)
-    if acknowledgement == WITNESS or HAS_SIDECAR in state.settings:
+    if acknowledgement == WITNESS or HAS_SIDECAR in state.settings or MIGRATION_CHANNEL in state.channels:
         differs.pop("sync_relay_log", None)
     missing = [name for name in PLUGINS if name not in plugins] + [keyring.COMPONENT] * lacks_keyring
     role = REPLICA if state.channels else PRIMARY if not state.super_read_only else STANDALONE
@@ -123,7 +123,7 @@ def describe(
         "restart": bool(differs or missing) and file_changed_at > started_at,
         "drift": [
             {"name": d.name, "expected": d.expected, "actual": d.actual, "why": d.why, "safety": d.safety}
-            for d in drift(state.settings, acknowledgement)
+            for d in drift(state.settings, state.required_mode(acknowledgement))
             # The role's option file cannot fix a replication filter; convergence refuses it instead.
             if d not in filters(state.settings)
         ],
@@ -243,8 +243,8 @@ def _connect(login: Login, timeout: float) -> Session:
     while True:
         try:
             return Session.connect("this server", "localhost", 0, login, within=5.0)
-        except ConnectFailed:
-            if time.monotonic() > ends:
+        except ConnectFailed as error:
+            if time.monotonic() > ends or restart_loop.MARK in error.message:
                 raise
             time.sleep(0.2)
 

@@ -1,9 +1,8 @@
 ---
 - name: Restart | Restart mysqld through the guarded stop
-  ansible.builtin.systemd_service:
-    name: "{{ __server_unit }}"
-    state: restarted
-  any_errors_fatal: true
+  ansible.builtin.import_tasks: start_unit.yml
+  vars:
+    __server_start_state: restarted
 
 - name: Restart | Resume replication before restarting the next server
   ansible.builtin.command:

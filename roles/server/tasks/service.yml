@@ -4,11 +4,9 @@
   when: not __server_host.paths[__server_dictionary].exists
 
 - name: Service | Start mysqld and enable it at boot
-  ansible.builtin.systemd_service:
-    name: "{{ __server_unit }}"
-    state: started
-    enabled: true
-  register: __server_started
+  ansible.builtin.import_tasks: start_unit.yml
+  vars:
+    __server_start_at_boot: true
   when: not (__server_host.units[__server_unit].enabled and __server_host.units[__server_unit].active)
 
 # A server that was stopped could not be adopted earlier.

@@ -4,9 +4,7 @@
   ansible.builtin.include_tasks: variables.yml
 
 - name: Start | Start mysqld
-  ansible.builtin.systemd_service:
-    name: "{{ __server_unit }}"
-    state: "{{ __server_start_state | default('started') }}"
+  ansible.builtin.import_tasks: start_unit.yml
 
 - name: Start | Wait for the admin port
   ansible.builtin.wait_for:

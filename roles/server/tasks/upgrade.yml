@@ -24,8 +24,13 @@
       ansible.builtin.set_fact:
         __server_before: "{{ __server_status }}"
 
-    - name: Upgrade | Install the new release
-      ansible.builtin.include_tasks: upgrade_install.yml
+    - name: Upgrade | Install the new release, whose packages start mysqld
+      block:
+        - name: Upgrade | Install the new release
+          ansible.builtin.include_tasks: upgrade_install.yml
+      rescue:
+        - name: Upgrade | Report why that has failed
+          ansible.builtin.import_tasks: start_failed.yml
 
     # An unpacked release has a plugin directory of its own.
     - name: Upgrade | Configure the keyring for the new release
@@ -36,17 +41,15 @@
       when: __server_has_keyring
 
     - name: Upgrade | Start mysqld
-      ansible.builtin.systemd_service:
-        name: "{{ __server_unit }}"
-        state: started
+      ansible.builtin.import_tasks: start_unit.yml
 
     - name: Upgrade | Read the running version
       ansible.builtin.include_tasks: status.yml
 
     - name: Upgrade | Restart through the guarded stop if the old release is still running
-      ansible.builtin.systemd_service:
-        name: "{{ __server_unit }}"
-        state: restarted
+      ansible.builtin.import_tasks: start_unit.yml
+      vars:
+        __server_start_state: restarted
       when: not __server_status.version is match(__server_version | regex_escape) and not ansible_check_mode
 
     - name: Upgrade | Resume replication before upgrading the next server

@@ -1,0 +1,17 @@
+---
+# The rescue of a task that starts mysqld.
+- name: Start | Read why mysqld has failed
+  ansible.builtin.command:
+    argv: "{{ __server_run_module + [__server_package ~ '.server.restart_loop', '--show'] }}"
+  register: __server_failure
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
+- name: Start | Report the failure
+  ansible.builtin.fail:
+    msg: >-
+      {{ 'mysqld on ' ~ inventory_hostname ~ ' has failed: ' ~ __server_failure.stdout if __server_failure.stdout else ansible_failed_result.msg }}
+      Fix that, and run the playbook again. For more, see the error log and journalctl -u {{ __server_unit }}.
+  when: ansible_failed_result is defined
+  any_errors_fatal: true
