@@ -121,9 +121,15 @@
     - name: Skip what check mode cannot predict
       ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
 
+    - name: Say that the group is not checked
+      ansible.builtin.debug:
+        msg: "NOT CHECKED: the InnoDB Cluster. Check mode can show its changes only after those of the accounts are applied."
+      when: &lacks_accounts >-
+        ansible_check_mode and ansible_play_hosts | map('extract', hostvars, '__server_accounts_made') | select('changed') | length > 0
+
     - name: End the play in check mode if the accounts do not exist yet
       ansible.builtin.meta: end_play
-      when: ansible_check_mode and ansible_play_hosts | map('extract', hostvars, '__server_accounts_made') | select('changed') | length > 0
+      when: *lacks_accounts
   roles:
     - role: lossless.mysql_ha.innodb_cluster
 

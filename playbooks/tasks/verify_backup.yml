@@ -7,7 +7,9 @@
 
 - name: Show how to follow the progress
   ansible.builtin.debug:
-    msg: "To follow the progress, run on {{ inventory_hostname }}: journalctl -fu {{ verified_unit }}"
+    msg: >-
+      {{ 'NOT CHECKED: check mode verifies no backup.' if ansible_check_mode
+         else 'To follow the progress, run on ' ~ inventory_hostname ~ ': journalctl -fu ' ~ verified_unit }}
 
 - name: Run the verification, except in check mode
   when: not ansible_check_mode

@@ -76,19 +76,28 @@ def problems(facts: Facts, path: str, datadir: str) -> Iterator[str]:
         )
 
 
+def manifest_paths(mysqld: str) -> list[str]:
+    """Return where mysqld may look: beside the path that starts it, which Red Hat's unit gives as the link's target."""
+    target = os.path.realpath(mysqld)
+    is_usable = os.path.exists(f"{target}.my") or os.access(os.path.dirname(target), os.W_OK)
+    return [f"{mysqld}.my", *([f"{target}.my"] if os.path.islink(mysqld) and is_usable else [])]
+
+
 def inspect_host(mysqld: str, options: Sequence[str], path: str, datadir: str, unix_socket: str) -> Facts:
     """:param options: what ``my_print_defaults mysqld`` prints."""
     given = [(name.replace("_", "-"), value) for name, _equals, value in (each.partition("=") for each in options)]
     # mysqld loads the manifest's components before it applies basedir.
     plugins = dict(given).get("--plugin-dir") or keyring.installation(mysqld).get("plugin-dir", "")
-    manifest_path, configuration_path = f"{mysqld}.my", os.path.join(plugins, f"{keyring.COMPONENT}.cnf")
+    configuration_path = os.path.join(plugins, f"{keyring.COMPONENT}.cnf")
+    manifests = {each: _read_json(each) for each in manifest_paths(mysqld)}
+    manifest_path = max(manifests, key=lambda each: manifests[each] not in ({}, json.loads(keyring.MANIFEST)))
     configuration = _read_json(configuration_path)
     loaded = [value for name, value in given if name == "--early-plugin-load"]
     return Facts(
         manifest_path,
         configuration_path,
         installed=os.path.exists(os.path.join(plugins, f"{keyring.COMPONENT}.so")),
-        manifest=_read_json(manifest_path),
+        manifest=manifests[manifest_path],
         configuration=configuration,
         others=[each for each in _active(unix_socket) or loaded if "keyring" in each and each != keyring.COMPONENT],
         existing=list(filter(os.path.isfile, (str(configuration.get("path", "")), path))),
@@ -125,7 +134,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     facts = inspect_host(args.mysqld, args.options, args.path, args.datadir, args.socket)
     files = [
         {"path": facts.configuration_path, "content": keyring.configuration(args.path)},
-        {"path": facts.manifest_path, "content": keyring.MANIFEST},
+        *({"path": each, "content": keyring.MANIFEST} for each in manifest_paths(args.mysqld)),
     ]
     sys.stdout.write(json.dumps({"files": files, "problems": list(problems(facts, args.path, args.datadir))}) + "\n")
     return 0

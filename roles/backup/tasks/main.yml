@@ -13,7 +13,7 @@
 
     - name: Report what check mode cannot predict
       ansible.builtin.debug:
-        msg: "{{ inventory_hostname }} is not a backup host yet: the backup users, services and timers would be created."
+        msg: "NOT CHECKED: {{ inventory_hostname }} is not a backup host yet: the backup users, services and timers would be created."
       when: ansible_check_mode and __backup_users_made is changed
 
     - name: Install the encryption keys

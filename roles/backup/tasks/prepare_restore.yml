@@ -103,7 +103,7 @@
     - name: Prepare | Report what check mode cannot predict
       ansible.builtin.debug:
         msg: >-
-          The backups would be downloaded from {{ __backup_from.remote }}. Which ones cannot be shown before
+          NOT CHECKED: The backups would be downloaded from {{ __backup_from.remote }}. Which ones cannot be shown before
           {{ inventory_hostname }} has rclone and the collection's library.
       when:
         - ansible_check_mode and __backup_from.remote != '' and 'repository' not in __backup_has

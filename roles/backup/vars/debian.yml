@@ -1,6 +1,8 @@
 ---
 __backup_python: /usr/bin/python3
 __backup_packages:
+  # Without pipelining, Ansible needs it to run a module as the backup user.
+  - acl
   - openssl
   - python3
   - python3-cryptography

@@ -4,11 +4,13 @@ __backup_modern: "{{ ansible_facts.distribution_major_version is version('10', '
 __backup_python: "{{ '/usr/bin/python3' if __backup_modern else '/usr/bin/python3.11' }}"
 __backup_packages: "{{ __backup_packages_own if __backup_modern else __backup_packages_beside }}"
 __backup_packages_own:
+  - acl
   - openssl
   - python3
   - python3-PyMySQL
   - python3-cryptography
 __backup_packages_beside:
+  - acl
   - openssl
   - python3.11
   - python3.11-PyMySQL

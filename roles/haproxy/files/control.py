@@ -186,9 +186,11 @@ def judge_member(name: str, ports: dict[str, tuple[int, str]]) -> tuple[list[str
     return problems, []
 
 
-def endpoint_problems(config: Config, current: dict[str, Any]) -> list[str]:
+def endpoint_problems(config: Config, current: dict[str, Any], without_primary: bool = False) -> list[str]:
     if not current["config_loaded"]:
         return ["The running HAProxy has not loaded the configuration file: its reload failed."]
+    if without_primary:
+        return []
     problems = [
         f"The {name} endpoint {format_endpoint(bind)} does not lead to a MySQL server."
         for name, binds in config.binds.items()
@@ -202,13 +204,13 @@ def endpoint_problems(config: Config, current: dict[str, Any]) -> list[str]:
     return problems
 
 
-def verify(config: Config, timeout: float) -> dict[str, Any]:
+def verify(config: Config, timeout: float, without_primary: bool = False) -> dict[str, Any]:
     """Wait until both endpoints work, then check that every member could serve them."""
     deadline = time.monotonic() + timeout
     while True:
         try:
             current = status(config)
-            problems = endpoint_problems(config, current)
+            problems = endpoint_problems(config, current, without_primary)
         except (OSError, KeyError) as error:
             current, problems = {}, [f"HAProxy does not answer on {config.socket}: {error}."]
         if not problems or time.monotonic() >= deadline:
@@ -223,7 +225,7 @@ def verify(config: Config, timeout: float) -> dict[str, Any]:
     warnings = []
     for name, ports in members.items():
         member_problems, member_warnings = judge_member(name, ports)
-        problems += member_problems
+        problems += member_problems + (member_warnings if without_primary else [])
         warnings += member_warnings
     return {**current, "problems": problems, "warnings": warnings}
 
@@ -234,6 +236,7 @@ def main(argv: list[str]) -> int:
     parser.add_argument("cluster", help="the instance's name, as in lossless-mysql-ha-haproxy@CLUSTER")
     parser.add_argument("--directory", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--timeout", type=float, default=0, help="seconds that verify waits for the endpoints")
+    parser.add_argument("--without-primary", action="store_true", help="verify only that every member is reachable")
     options = parser.parse_args(argv)
     instances = {path.stem: path for path in sorted(options.directory.glob("*.cfg"))}
     if options.cluster not in instances:
@@ -243,7 +246,9 @@ def main(argv: list[str]) -> int:
         if options.command == "save-state":
             save_state(config)
             return 0
-        report = status(config) if options.command == "status" else verify(config, options.timeout)
+        report = (
+            status(config) if options.command == "status" else verify(config, options.timeout, options.without_primary)
+        )
     except OSError as error:
         print(
             f"mysql-ha-haproxy: {error}. Run as root, and see:"

@@ -11,14 +11,15 @@
   register: __haproxy_stock_unit
   when: ansible_facts.os_family == 'Debian'
 
-- name: Install | List the installed packages
-  ansible.builtin.package_facts:
-    manager: auto
+- name: Install | Look for missing packages
+  lossless.mysql_ha.mysql_host_info:
+    packages: "{{ lookup('lossless.mysql_ha.value', 'haproxy_packages') }}"
+  register: __haproxy_host
   when: ansible_facts.os_family == 'Debian'
 
 - name: Install | Install the packages with apt
   ansible.builtin.apt:
-    name: "{{ __haproxy_missing_packages }}"
+    name: "{{ __haproxy_host.missing_packages }}"
     state: present
     install_recommends: false
     update_cache: true
@@ -27,12 +28,9 @@
     fail_on_autoremove: true
   register: __haproxy_installed
   changed_when: true
-  # Check mode does not update the package index, which may be empty on a new host.
-  failed_when: __haproxy_installed is failed and not (ansible_check_mode and 'No package matching' in __haproxy_installed.msg)
-  when: ansible_facts.os_family == 'Debian' and __haproxy_missing_packages | length > 0
-  vars:
-    __haproxy_missing_packages: >-
-      {{ lookup('lossless.mysql_ha.value', 'haproxy_packages') | reject('in', ansible_facts.packages | default({})) | list }}
+  # Check mode installs no python3-apt and does not update the package index, which a new host may both lack.
+  failed_when: __haproxy_installed is failed and not (ansible_check_mode and __haproxy_installed.msg is search('No package matching|python3-apt'))
+  when: ansible_facts.os_family == 'Debian' and __haproxy_host.missing_packages | length > 0
 
 # Debian enables it on installation. A service that was there before belongs to the host's owner.
 - name: Install | Disable the haproxy.service that came with the package

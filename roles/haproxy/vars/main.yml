@@ -27,7 +27,7 @@ __haproxy_inventory_address: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_add
 # A name or a NAT address in the inventory cannot be bound: the address of the default route stands in.
 __haproxy_host_address: >-
   {{ __haproxy_inventory_address
-     if __haproxy_inventory_address in ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses | default([])
+     if __haproxy_inventory_address in ansible_facts.all_ipv4_addresses | default([]) + ansible_facts.all_ipv6_addresses | default([])
      else ansible_facts.default_ipv4.address | default(ansible_facts.default_ipv6.address) | default(__haproxy_inventory_address) }}
 __haproxy_loopback: "{{ ['127.0.0.1'] + (ansible_facts.lo.ipv6 | default([]) | map(attribute='address') | select('eq', '::1') | list) }}"
 __haproxy_listen_addresses: >-

@@ -19,4 +19,5 @@
         owner: root
         group: root
         mode: "0644"
+  register: __server_ca_distributed
   when: server_tls_ca_cert != '' or not __server_ca_is_down

@@ -10,6 +10,7 @@
     contents: ["{{ __server_config }}"]
     units: ["{{ __server_unit }}"]
     commands:
+      addresses: [hostname, --all-ip-addresses]
       admin_address: [getent, ahosts, "{{ server_admin_address }}"]
       version: [env, "PATH={{ __server_mysqld_paths | map('dirname') | join(':') }}", mysqld, --no-defaults, --version]
       pymysql: ["{{ server_python }}", -c, "import pymysql; print(*pymysql.VERSION[:3], sep='.')"]

@@ -1,39 +1,17 @@
 ---
-- name: Install | Install python3-debian to manage repositories
+- name: Install | Install what is needed to manage repositories
   ansible.builtin.include_tasks: packages.yml
   vars:
-    server_install: [python3-debian]
+    server_install: [ca-certificates, python3-debian]
   when: server_install_from in ['mysql_repository', 'percona_repository']
 
-- name: Install | Add the MySQL repository
-  ansible.builtin.deb822_repository:
-    name: mysql-community
-    types: deb
-    uris: "{{ server_mysql_apt_uri }}"
-    suites: "{{ server_mysql_apt_suite }}"
-    components: "{{ server_mysql_apt_component }}"
-    signed_by: "{{ server_mysql_key }}"
-  when: server_install_from == 'mysql_repository' and __server_can_add_repository
-
-- name: Install | Add the Percona repository
-  ansible.builtin.deb822_repository:
-    name: percona-server
-    types: deb
-    uris: "{{ server_percona_apt_uri }}"
-    suites: "{{ server_percona_apt_suite }}"
-    components: main
-    signed_by: "{{ server_percona_key }}"
-  when: server_install_from == 'percona_repository' and __server_can_add_repository
-
-- name: Install | Add the repository of Percona's dependencies
-  ansible.builtin.deb822_repository:
-    name: percona-telemetry
-    types: deb
-    uris: "{{ server_percona_telemetry_apt_uri }}"
-    suites: "{{ server_percona_apt_suite }}"
-    components: main
-    signed_by: "{{ server_percona_key }}"
-  when: server_install_from == 'percona_repository' and __server_can_add_repository
+- name: Install | Add the vendor's repositories
+  ansible.builtin.include_tasks: apt_repository.yml
+  loop: "{{ __server_apt_repositories[server_install_from] | default([]) }}"
+  loop_control:
+    loop_var: __server_repository
+    label: "{{ __server_repository.name }}"
+  when: __server_can_add_repository
 
 - name: Install | Look for missing packages
   lossless.mysql_ha.mysql_host_info:
@@ -41,6 +19,10 @@
   register: __server_packages_found
 
 # The package server is contacted only if a package is missing.
+- name: Install | Check that the vendor's repository has the packages
+  ansible.builtin.include_tasks: apt_offer.yml
+  when: server_install_from in __server_apt_repositories and __server_packages_found.missing_packages | length > 0 and not ansible_check_mode
+
 - name: Install | Install the packages
   ansible.builtin.apt:
     name: "{{ __server_packages_found.missing_packages }}"

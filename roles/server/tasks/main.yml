@@ -18,7 +18,7 @@
     - name: Report what check mode cannot predict
       ansible.builtin.debug:
         msg: >-
-          {{ inventory_hostname }} is new: MySQL and this collection would be installed, configured and started. Check
+          NOT CHECKED: {{ inventory_hostname }} is new: MySQL and this collection would be installed, configured and started. Check
           mode can show the details only after they are installed.
       when: server_is_new | bool
 

@@ -45,17 +45,21 @@
 - name: Preflight | Check that the admin address is local
   ansible.builtin.assert:
     that: >-
-      __server_admin_means in ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses
+      __server_admin_means in __server_addresses
       or (__server_admin_means is match('127[.]|::1$') and __server_admin_means == server_admin_address)
     fail_msg: >-
       Cannot bind the admin port of {{ inventory_hostname }} to {{ server_admin_address }}, which
       {{ 'does not resolve on that host' if __server_admin_means == ''
       else 'is not one of its addresses' if __server_admin_means == server_admin_address
       else 'resolves there to ' ~ __server_admin_means ~ ', where other hosts cannot reach it' }}. Its addresses are
-      {{ (ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses) | reject('match', 'fe80:') | join(', ') }}.
+      {{ __server_addresses | reject('match', 'fe80:') | join(', ') }}.
       Set mysql_ha_address on the host to the one that the other servers use. Nothing was changed.
     quiet: true
   vars:
+    # Ansible finds the addresses only on a host that has the program ip.
+    __server_addresses: >-
+      {{ ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses if ansible_facts.all_ipv4_addresses is defined
+         else __server_host.commands.addresses.stdout.split() }}
     __server_admin_means: "{{ __server_host.commands.admin_address.stdout.split() | first | default('') }}"
 
 - name: Preflight | Refuse a server_id that is invalid or not unique

@@ -83,14 +83,15 @@
     argv:
       - semanage
       - port
-      - --add
+      # A port that has a type of its own cannot be added.
+      - "{{ '--modify' if __server_selinux_ports.stdout is search('(?m) tcp (.* )?' ~ __server_port ~ '(,|$)') else '--add' }}"
       - --type
       - mysqld_port_t
       - --proto
       - tcp
       - "{{ __server_port }}"
   changed_when: true
-  loop: "{{ [server_port, server_admin_port] | map('int') | difference(__server_allowed_ports) }}"
+  loop: "{{ __server_mysql_ports | map('int') | difference(__server_allowed_ports) | sort }}"
   loop_control:
     loop_var: __server_port
   vars:

@@ -24,6 +24,29 @@
           - {path: "{{ __server_ca_directory }}/ca.pem", content: "{{ __server_certificates | join('\n') }}\n", mode: "0644"}
       delegate_to: "{{ server_tls_ca_host }}"
 
+- name: TLS | Provide openssl on the CA host
+  delegate_to: "{{ server_tls_ca_host }}"
+  run_once: true # noqa: run-once[task] - one authority for all
+  block:
+    - name: TLS | Look for openssl
+      lossless.mysql_ha.mysql_host_info:
+        paths: [/etc/debian_version]
+        commands:
+          openssl: [openssl, version]
+      register: __server_ca_tools
+
+    - name: TLS | Install openssl with apt
+      ansible.builtin.apt:
+        name: openssl
+        update_cache: true
+      when: __server_ca_tools.commands.openssl.rc != 0 and __server_ca_tools.paths['/etc/debian_version'].exists
+
+    - name: TLS | Install openssl with dnf
+      ansible.builtin.command:
+        argv: "{{ ['dnf', '--assumeyes', 'install', 'openssl'] }}"
+      changed_when: true
+      when: __server_ca_tools.commands.openssl.rc != 0 and not __server_ca_tools.paths['/etc/debian_version'].exists
+
 - name: TLS | Create the CA's directory, configuration, key and certificate
   lossless.mysql_ha.mysql_host_files:
     files:

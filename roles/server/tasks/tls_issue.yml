@@ -28,6 +28,7 @@
     __server_issuer: "{{ __server_tls_issuer.contents[__server_tls_directory ~ '/ca.pem'] }}"
   when:
     - server_certificate_directory is not defined and not lookup('lossless.mysql_ha.value', 'server_tls_replace_ca')
+    - not __server_follows_ca | default(false)
     - __server_issuer != '' and __server_tls_issuer.contents[__server_tls_directory ~ '/cert.ext'] != ''
     - __server_ca_certificates | select('in', __server_issuer) | list | length == 0
 

@@ -54,6 +54,10 @@
           first, then run the playbook again. No server was changed.
         quiet: true
 
+    - name: Upgrade | Check that the vendor's repository has the packages
+      ansible.builtin.include_tasks: apt_offer.yml
+      when: server_install_from in __server_apt_repositories and not ansible_check_mode
+
     - name: Upgrade | Update the package index
       ansible.builtin.apt:
         update_cache: true

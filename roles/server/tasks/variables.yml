@@ -9,7 +9,7 @@
       - apparmor
       - selinux
   when: >-
-    ['memtotal_mb', 'all_ipv4_addresses', 'selinux', 'apparmor', 'distribution_release', 'hostname'] | difference(ansible_facts.keys()) | length > 0
+    ['memtotal_mb', 'selinux', 'apparmor', 'distribution_release', 'hostname'] | difference(ansible_facts.keys()) | length > 0
 
 - name: Refuse unsupported operating systems
   ansible.builtin.assert:

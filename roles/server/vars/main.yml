@@ -96,6 +96,25 @@ __server_expected_series: "{{ __server_upgrade_series or __server_version.split(
 __server_mysql_line: "{{ __server_series if __server_series in ['8.0', '8.4', '9.7'] else 'innovation' }}"
 __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' }}"
 
+# The ports on which mysqld listens, and those that it connects to.
+__server_mysql_ports: >-
+  {{ [server_port, server_admin_port]
+     + query('lossless.mysql_ha.members') | map(attribute='replication_port') | list
+     + query('lossless.mysql_ha.members', witnesses=true) | map(attribute='port') | list
+     + ([lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port')] if server_acknowledgement == 'witness' else [])
+     + query('lossless.mysql_ha.value', 'mysql_ha_seed_port', 'mysql_ha_source_port') }}
+
+__server_apt_repositories:
+  mysql_repository:
+    - {name: mysql-community, uri: "{{ server_mysql_apt_uri }}", suite: "{{ server_mysql_apt_suite }}",
+       component: "{{ server_mysql_apt_component }}", key: "{{ server_mysql_key }}"}
+  percona_repository:
+    - {name: percona-server, uri: "{{ server_percona_apt_uri }}", suite: "{{ server_percona_apt_suite }}",
+       component: main, key: "{{ server_percona_key }}"}
+    # Percona's packages depend on its agent.
+    - {name: percona-telemetry, uri: "{{ server_percona_telemetry_apt_uri }}", suite: "{{ server_percona_apt_suite }}",
+       component: main, key: "{{ server_percona_key }}"}
+
 # Maps host to server_id. Derived from the IPv4 address, so that it is stable when the inventory changes.
 __server_ids: >-
   {%- set found = {} -%}

@@ -7,7 +7,7 @@
 
     - name: Report what check mode cannot predict
       ansible.builtin.debug:
-        msg: The witness on {{ inventory_hostname }} would be installed and started.
+        msg: "NOT CHECKED: The witness on {{ inventory_hostname }} would be installed and started."
       changed_when: true
       when: ansible_check_mode and not __witness_host.paths[__witness_config].exists
 

@@ -82,18 +82,15 @@ def test_the_package_index_is_updated_only_for_a_missing_package(missing: list[s
 def test_check_mode_skips_repositories_without_python3_debian(source, check, missing, added) -> None:
     found = {"missing_packages": ["python3-debian"] * missing}
     given = {"server_install_from": source, "ansible_check_mode": check, "__server_packages_found": found}
-    adding = [
-        task for task in tasks("server", "install_debian").values() if "ansible.builtin.deb822_repository" in task
-    ]
-    assert any(applies(task, **given) for task in adding) is added
+    assert applies(tasks("server", "install_debian")["Install | Add the vendor's repositories"], **given) is added
 
 
 def test_percona_repositories_cover_its_dependencies() -> None:
     """Percona's packages need percona-telemetry-agent, which has its own repository and is masked."""
-    for family in ("redhat", "debian"):
-        added = [task for task in tasks("server", f"install_{family}").values() if "percona_telemetry" in str(task)]
-        assert len(added) == 1 and not applies(added[0], server_install_from="mysql_repository")
-        assert applies(added[0], server_install_from="percona_repository")
+    (added,) = (task for task in tasks("server", "install_redhat").values() if "percona_telemetry" in str(task))
+    for source, needed in (("mysql_repository", False), ("percona_repository", True)):
+        assert applies(added, server_install_from=source) is needed
+        assert ("/telemetry/" in str(variable("server", "__server_apt_repositories")[source])) is needed
     url = variable("server", "server_percona_telemetry_yum_baseurl", **given("9"))
     assert url == "https://repo.percona.com/telemetry/yum/release/9/RPMS/$basearch"
     names = list(tasks("server", "install_packages"))
@@ -157,9 +154,11 @@ PORTS = [
         ({}, [33062]),
         ({"mysql_ha_port": "3307"}, [3307, 33062]),
         ({"mysql_ha_admin_port": 63140}, []),
+        ({"mysql_ha_acknowledgement": "witness"}, [3316, 33062]),
+        ({"mysql_ha_source_port": 4000, "mysql_ha_seed_port": 4001}, [4000, 4001, 33062]),
     ],
 )
-def test_selinux_allows_both_ports(changes: dict[str, Any], missing: list[int]) -> None:
+def test_selinux_allows_the_ports_that_mysqld_uses(changes: dict[str, Any], missing: list[int]) -> None:
     task = tasks("server", "security_modules")["Configure | Allow the MySQL ports in SELinux"]
     known = given(__server_selinux_ports={"stdout_lines": PORTS}, **changes)
     assert evaluated("server", task["loop"], known, task["vars"]) == missing

@@ -7,7 +7,7 @@ import json
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import keyring
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keyring_precheck import Facts, problems
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keyring_precheck import Facts, main, problems
 
 OURS = {"manifest": json.loads(keyring.MANIFEST), "configuration": {"path": "/keys/file"}, "initialized": True}
 
@@ -32,3 +32,14 @@ OURS = {"manifest": json.loads(keyring.MANIFEST), "configuration": {"path": "/ke
 def test_problems(facts, path, expected):
     found = list(problems(Facts("/sbin/mysqld.my", "/plugin/keyring.cnf", **facts), path, "/data"))
     assert [expected in each for each in found] == [True] * bool(expected)
+
+
+def test_manifest_is_read_and_written_beside_the_link_and_its_target(tmp_path, capsys):
+    (tmp_path / "libexec").touch()
+    (tmp_path / "sbin").symlink_to("libexec")
+    (tmp_path / "libexec.my").write_text('{"components": "file://other"}')
+    paths = {"mysqld": "sbin", "path": "keyring", "datadir": "data", "socket": "socket"}
+    main([*(f"--{name}={tmp_path / path}" for name, path in paths.items()), "--", f"--plugin-dir={tmp_path}"])
+    found = json.loads(capsys.readouterr().out)
+    assert [each["path"] for each in found["files"][1:]] == [f"{tmp_path}/sbin.my", f"{tmp_path}/libexec.my"]
+    assert "libexec.my loads other components" in found["problems"][-1]
