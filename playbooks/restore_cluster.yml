@@ -6,7 +6,6 @@
 #   -e mysql_ha_restore_confirm=CLUSTER                   required if a database host has data
 #   -e mysql_ha_restore_lost=db3                          leave out a host that is down
 #   -e mysql_ha_restore_from=HOST -e mysql_ha_restore_from_cluster=NAME     copy another cluster
-# migrate_in.yml imports it twice: once without restore_opens, and once without restore_prepares.
 - name: Load the inventory variables, and leave out the lost hosts
   hosts: all
   gather_facts: false
@@ -17,7 +16,7 @@
       when: lookup('lossless.mysql_ha.value', 'mysql_ha_restore_lost') | length > 0
 
 - name: Inspect the database hosts
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') if restore_prepares | default(true) else [] }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -31,8 +30,7 @@
 
 - name: Plan the restore on the backup host
   hosts: >-
-    {{ hostvars[query('lossless.mysql_ha.hosts', 'database') | first].restore_repository_host | default([])
-       if restore_prepares | default(true) else [] }}
+    {{ hostvars[query('lossless.mysql_ha.hosts', 'database') | first].restore_repository_host | default([]) }}
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -43,35 +41,18 @@
       ansible.builtin.include_tasks: tasks/restore_plan.yml
 
 - name: Replace the data of the database hosts
-  hosts: "{{ [] if ansible_check_mode or not restore_prepares | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   vars_files: *shared
   module_defaults: *modules
   tasks:
-    - name: Load the server variables
-      ansible.builtin.include_role: &server_variables
-        name: lossless.mysql_ha.server
-        tasks_from: variables
-        public: true
-
-    - name: Fence the old servers, restore the backup, and wipe the hosts
-      ansible.builtin.include_tasks: tasks/restore_wipe.yml
-      when: restore_seeds
-
-    - name: Deploy the MySQL servers
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.server
-      vars:
-        server_awaits_clone: "{{ restore_seeds }}"
-
-    - name: Clone the restored backup
-      ansible.builtin.include_tasks: tasks/restore_seed.yml
-      when: restore_seeds
+    - name: Deploy and seed the members
+      ansible.builtin.include_tasks: tasks/restore_members.yml
 
 - name: Start the new timeline in the repository
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -84,8 +65,8 @@
 
 - name: Install the CA certificate on the hosts that connect to the servers
   hosts: >-
-    {{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'control')
-    + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true) }}
+    {{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'control')
+    + query('lossless.mysql_ha.hosts', 'application', 'manager', 'backup', optional=true, stand_in=false, skippable=true) }}
   gather_facts: false
   become: true
   tasks:
@@ -94,7 +75,7 @@
 
 - name: Deploy the witnesses, where the inventory has any
   hosts: >-
-    {{ [] if ansible_check_mode or not restore_opens | default(true)
+    {{ [] if ansible_check_mode
        else query('lossless.mysql_ha.hosts', 'database', 'witness', optional=true, topology='semi_sync') }}
   gather_facts: false
   become: true
@@ -108,7 +89,7 @@
       when: inventory_hostname not in groups.lossless_unreachable | default([])
 
 - name: Open the restored cluster
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -116,7 +97,10 @@
   module_defaults: *modules
   tasks:
     - name: Load the server variables
-      ansible.builtin.include_role: *server_variables
+      ansible.builtin.include_role: &server_variables
+        name: lossless.mysql_ha.server
+        tasks_from: variables
+        public: true
 
     - name: Begin the new term on the first primary
       ansible.builtin.include_tasks: tasks/restore_register.yml
@@ -128,7 +112,7 @@
       when: restore_is_group
 
 - name: Configure lossless replication
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'control') }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: *shared
@@ -139,7 +123,7 @@
       when: not restore_is_group
 
 - name: Deploy the keepers, and enable the events
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -163,11 +147,11 @@
         ansible_python_interpreter: "{{ server_python }}"
       register: restore_events
       when:
-        - (restore_is_migration or not restore_is_copy) and restore_plan.checkpoint.phase != 'finished'
+        - not restore_is_copy and restore_plan.checkpoint.phase != 'finished'
         - lookup('lossless.mysql_ha.value', 'mysql_ha_group_mode') != 'multi_primary' or inventory_hostname == restore_hosts[0]
 
 - name: Deploy HAProxy, where the inventory has hosts for it
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
   gather_facts: false
   become: true
   vars_files: *shared
@@ -179,7 +163,7 @@
 
 - name: Deploy MySQL Router, where the inventory has its password
   hosts: >-
-    {{ [] if ansible_check_mode or not restore_opens | default(true)
+    {{ [] if ansible_check_mode
        else query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) }}
   gather_facts: false
   become: true
@@ -191,7 +175,7 @@
       when: restore_is_group and lookup('lossless.mysql_ha.value', 'mysql_ha_router_password', optional=true) != ''
 
 - name: Finish the restore, and replicate the account changes
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'database') }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -226,7 +210,7 @@
       when: restore_serving.host.writable
 
 - name: Deploy the backup services
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -242,34 +226,16 @@
       when: restore_is_copy and restore_plan.checkpoint.phase != 'finished'
 
 - name: Deploy the manager, where the inventory has hosts for it or it is installed
-  hosts: "{{ [] if ansible_check_mode or not restore_opens | default(true) else query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"
+  hosts: "{{ [] if ansible_check_mode else query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Update the manager
-      ansible.builtin.include_tasks: tasks/update_manager.yml
-
-    - name: Look for consistency check configurations
-      ansible.builtin.stat:
-        path: /etc/lossless-mysql-ha/consistency
-        get_checksum: false
-      register: restore_consistency_directory
-
-    - name: List the consistency checks
-      ansible.builtin.find:
-        paths: /etc/lossless-mysql-ha/consistency
-        patterns: "*.json"
-      register: restore_consistency
-      when: restore_consistency_directory.stat.exists
-
-    - name: Update the consistency checks
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.consistency
-      when: restore_consistency.files | default([]) | length > 0
+    - name: Update the manager and the consistency checks
+      ansible.builtin.include_tasks: tasks/restore_manager.yml
 
 - name: Report the result
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'control') if restore_opens | default(true) else [] }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: *shared
@@ -284,5 +250,5 @@
     - name: Show what the restore would do
       run_once: true
       ansible.builtin.debug:
-        msg: "{{ restore_plan.plan | default('The restore cannot be planned before the backup host has the backups.') }}"
+        msg: "{{ restore_plan.plan | default('NOT CHECKED: the restore cannot be planned before the backup host has the backups.') }}"
       when: ansible_check_mode

@@ -10,20 +10,38 @@
     source_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_source_ca') or omit }}"
     method: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_source_method') }}"
     cluster: "{{ restore_source_cluster }}"
-    directory: "{{ hostvars[restore_source].restore_repository }}"
-    key_file: "{{ hostvars[restore_source].restore_key_file or omit }}"
+    directory: "{{ restore_into }}.repository"
+    key_file: "{{ hostvars[restore_source].restore_key_file | default(omit, true) }}"
     into: "{{ restore_into }}"
-    run_id: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') if migration_state == 'copied' else restore_checkpoint.run_id }}"
-    server_uuids: "{{ restore_inspections | map(attribute='server_uuid') | list }}"
+    run_id: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') if migration_state == 'copied' else '' }}"
+    server_uuids: "{{ migration_uuids | default([]) }}"
+    targets: "{{ migration_targets | default([]) }}"
+    timeline: "{{ migration_timeline | default(1) }}"
+    accept: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_migration_accept') }}"
+    replicate_back: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replicate_back') }}"
+    semi_sync: "{{ omit if restore_is_group else migration_semi_sync }}"
+    replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
+    replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+    replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
+    heartbeat_period: "{{ replication_heartbeat_period | default(omit) }}"
     members: "{{ query('lossless.mysql_ha.members') }}"
     login_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_user') }}"
     login_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_password') }}"
     reader_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_reconcile_user') }}"
     reader_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_reconcile_password') }}"
-    ca_cert: "{{ restore_into }}.tls/ca.pem"
+    ca_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ca_cert') }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true
-  become_user: lossless-mysql-backup
+  # In check mode the host may be new.
+  become_user: "{{ 'root' if ansible_check_mode else 'lossless-mysql-backup' }}"
+  environment: "{{ migration_environment | default({}) }}"
   vars: {ansible_remote_tmp: /tmp}
   register: migration_step
+
+- name: Record the result for the later plays
+  ansible.builtin.set_fact:
+    migration_result: "{{ migration_step }}"
+  run_once: true
+  delegate_to: "{{ restore_source }}"
+  delegate_facts: true

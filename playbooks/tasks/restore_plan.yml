@@ -29,9 +29,7 @@
         backup_copy: "{{ restore_into }}"
 
     - name: Copy the source of a migration
-      ansible.builtin.include_tasks: migration_step.yml
-      vars:
-        migration_state: copied
+      ansible.builtin.include_tasks: migration_copy.yml
       when: restore_is_migration
 
     - name: Find the end of the archive
@@ -54,7 +52,6 @@
       when: restore_surveyed.archive_end is defined
 
     - name: Choose the backup, and check that the hosts may be overwritten
-      when: not (restore_is_migration and ansible_check_mode)
       lossless.mysql_ha.mysql_restore_cluster:
         state: planned
         hosts: "{{ restore_inspections }}"

@@ -2,9 +2,6 @@
 # On the database hosts: the first primary writes the first transactions of the new timeline.
 - name: Begin the new term
   vars:
-    restore_timeline: >-
-      {{ restore_own_backup_hosts | map('extract', hostvars) | selectattr('restore_branched.timeline', 'defined')
-         | map(attribute='restore_branched.timeline') | max | default(1) }}
     restore_branched_checkpoint: "{{ restore_checkpoint | combine({'timeline': restore_timeline}) }}"
   block:
     - name: Write the first membership record

@@ -6,14 +6,17 @@
 
 - name: Report the restore
   vars:
-    restore_result: "{{ hostvars[restore_hosts | first].restore_finished }}"
+    restore_result: "{{ migration_last if restore_is_migration else hostvars[restore_hosts | first].restore_finished }}"
     restore_enabled: >-
       {{ restore_hosts | map('extract', hostvars, 'restore_events') | selectattr('events', 'defined')
          | map(attribute='events') | flatten }}
+    restore_has_new_ca: >-
+      {{ lookup('lossless.mysql_ha.value', 'mysql_ha_ca') == ''
+         and (hostvars[restore_source].__server_ca_is_new is defined or hostvars[restore_source].__server_ca_distributed | default({}) is changed) }}
     restore_summary: >-
-      {{ (restore_plan.plan if restore_plan.checkpoint.phase == 'finished' else [])
-         + (restore_result.summary if not restore_is_migration
-            else ['The cluster has every transaction of the source, which stays read-only. Point the applications to the cluster.'])
+      {{ (migration_summary if restore_is_migration
+          else (restore_plan.plan if restore_plan.checkpoint.phase == 'finished' else []) + restore_result.summary)
+         + (['The CA is new. Give /etc/lossless-mysql-ha/tls/ca.pem to every client that verifies certificates.'] if restore_has_new_ca else [])
          + (['Enabled events: ' ~ restore_enabled | join(', ') ~ '.'] if restore_enabled else [])
          + (['Not members: ' ~ restore_lost | join(', ') ~ '. To reuse such a host, see docs/disaster-recovery.md.'] if restore_lost else []) }}
   block:

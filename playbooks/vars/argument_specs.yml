@@ -172,6 +172,12 @@ argument_specs:
       mysql_ha_cut_over:
         description: Make the source read-only, and open the cluster?
         type: bool
+      mysql_ha_replicate_back:
+        description: Let the source replicate from the cluster afterwards?
+        type: bool
+  migrate_back:
+    short_description: Give the writes back to the source of a migration
+    options: {}
   restore_cluster:
     short_description: Rebuild the cluster from its backups, or roll it back
     options:

@@ -11,10 +11,8 @@ restore_own_backup_hosts: "{{ query('lossless.mysql_ha.hosts', 'backup', optiona
 
 # The host with the repository, and the cluster that the repository belongs to.
 restore_source: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_from') or restore_own_backup_hosts | first | default('') }}"
-restore_source_cluster: >-
-  {{ 'migration source' if restore_is_migration
-     else lookup('lossless.mysql_ha.value', 'mysql_ha_restore_from_cluster') or restore_cluster_name }}
-restore_is_migration: "{{ restore_migrates | default(false) }}"
+restore_source_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_from_cluster') or restore_cluster_name }}"
+restore_is_migration: false
 restore_is_copy: "{{ restore_source_cluster != restore_cluster_name }}"
 restore_own_repository: "{{ backup_directory | default('', true) or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}"
 restore_into: >-
@@ -23,11 +21,12 @@ restore_into: >-
 
 # The results of earlier steps.
 restore_plan: "{{ hostvars[restore_source].restore_planned }}"
-restore_checkpoint: >-
-  {{ hostvars[restore_hosts | first].migration_checkpoint
-     | default(hostvars[restore_hosts | first].restore_seeded.checkpoint) | default(restore_plan.checkpoint) }}
+restore_checkpoint: "{{ hostvars[restore_hosts | first].restore_seeded.checkpoint | default(restore_plan.checkpoint) }}"
 restore_seeds: "{{ restore_plan.checkpoint.phase == 'started' }}"
 restore_registers: "{{ restore_plan.checkpoint.phase in ['started', 'seeded'] }}"
+restore_timeline: >-
+  {{ restore_own_backup_hosts | map('extract', hostvars) | selectattr('restore_branched.timeline', 'defined')
+     | map(attribute='restore_branched.timeline') | max | default(1) }}
 restore_inspections: >-
   {%- set found = [] -%}
   {%- for host in restore_hosts -%}

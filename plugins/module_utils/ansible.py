@@ -25,6 +25,7 @@ __all__ = [
     "login",
     "member",
     "members",
+    "members_with_witnesses",
     "run",
     "second_login",
     "topology_text",
@@ -123,6 +124,12 @@ def members(params: Mapping[str, Any]) -> tuple[Member, ...]:
             next_step="List each server once in members, with a unique name.",
         )
     return tuple(Member(**entry) for entry in entries)
+
+
+def members_with_witnesses(params: Mapping[str, Any]) -> tuple[Member, ...]:
+    """Like ``members``, followed by those of the option ``witnesses``."""
+    witnesses = [dict(each, replication_port=each["port"], witness=True) for each in params["witnesses"] or ()]
+    return members({"members": params["members"] + witnesses})
 
 
 def member(params: Mapping[str, Any], name: str) -> Member:

@@ -25,7 +25,7 @@ _OPTION_HINTS = {
 """Hints for options of community.mysql that this collection does not have."""
 _LOCAL_MODULE_HINT = "this module acts as root on the host where it runs; select the host with delegate_to"
 
-UNLOGGED_OPTIONS = frozenset({"under_way", "definition", "accounts", "files", "drafts"})
+UNLOGGED_OPTIONS = frozenset({"under_way", "definition", "accounts", "files", "drafts", "targets"})
 """Options that carry state from one call of a long task to the next (``plugin_utils/progress_action.py``), or from
 one module to another.
 

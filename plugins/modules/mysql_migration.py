@@ -11,15 +11,22 @@ short_description: Copy a server outside the inventory, replicate from it, and t
 version_added: 0.1.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
-  - Runs one step of the playbook C(migrate_in) on the backup host. Use the playbook, which calls them in order.
+  - Runs one step of the playbooks C(migrate_in) and C(migrate_back) on the backup host. Use those instead.
 options:
   state:
     description:
       - V(copied) checks the source and copies it into O(directory).
-      - V(replicating) lets the seeded members replicate from the source, and compares all rows.
-      - V(cut_over) makes the source read-only, waits for its last transactions, and detaches the members.
+      - V(attached) lets the seeded members replicate from the source.
+      - V(prepared) tests the connections of the future cluster, and records that its services are deployed.
+      - V(replicating) attaches the members, and compares all accounts and rows.
+      - V(cut_over) makes the source read-only, waits for its last transactions, and detaches the members. With
+        O(semi_sync) it also opens the cluster.
+      - V(settled) rolls an interrupted cutover back, unless the cluster takes writes.
+      - V(finished) records the result, and starts the replication of O(replicate_back).
+      - V(reversible) checks that a rollback would lose nothing.
+      - V(rolled_back) gives the writes back to the source.
     type: str
-    choices: [copied, replicating, cut_over]
+    choices: [copied, attached, prepared, replicating, cut_over, settled, finished, reversible, rolled_back]
     required: true
   source_host:
     description: The address of the source.
@@ -65,6 +72,32 @@ options:
     type: list
     elements: str
     default: []
+  targets:
+    description:
+      - For V(copied), the database hosts. Each has C(name), C(version), C(server_id), C(options) as printed by
+        C(my_print_defaults), C(settings) as in C(server_settings), C(utc_offset) such as V(+0100), and C(has_dst).
+      - Without them, the release and the settings are checked only once the members run.
+    type: list
+    elements: dict
+    default: []
+  timeline:
+    description: For V(attached), the members' timeline in the backup repository.
+    type: int
+    default: 1
+  accept:
+    description: The obstacles that do not stop the cutover, by the names in the report.
+    type: list
+    elements: str
+    default: []
+  replicate_back:
+    description: Whether the source replicates from the cluster after the cutover.
+    type: bool
+    default: false
+  semi_sync:
+    description:
+      - The cluster that the cutover opens, as the options C(acknowledgements), C(acknowledgement), C(witnesses),
+        C(witness_port), C(survive) and C(connect_retry) of M(lossless.mysql_ha.mysql_replication).
+    type: dict
   reader_user:
     description: The account that reads the members' rows, of the duty V(reconcile).
     type: str
@@ -87,10 +120,11 @@ extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
+  - lossless.mysql_ha.replication
 notes:
   - "Grants: those of the duty V(admin) of M(lossless.mysql_ha.mysql_account) on the members. A refusal names those that
     the account on the source lacks."
-  - In check mode it only checks the source.
+  - In check mode, V(copied) fails for any obstacle, V(reversible) runs, and the others do nothing.
 seealso:
   - module: lossless.mysql_ha.mysql_restore_cluster
 """
@@ -113,11 +147,32 @@ RETURN = r"""
 comparison:
   description: The result of the comparison, in one line.
   type: str
-  returned: for V(replicating)
+  returned: for V(replicating) and V(reversible)
+obstacles:
+  description: The lines of the report on the obstacles. After a failure they are in RV(evidence).
+  type: list
+  elements: str
+  returned: for V(copied) and V(replicating)
+writes:
+  description: A sentence that says which side takes the writes. After a failure it is in RV(evidence).
+  type: str
+  returned: success
+seconds:
+  description: The time from making the source read-only to the end of the step.
+  type: float
+  returned: for V(cut_over), unless it was already done
+is_cut_over:
+  description: Whether the members were detached from the source.
+  type: bool
+  returned: for V(reversible)
+restore:
+  description: The report, as from M(lossless.mysql_ha.mysql_restore_cluster).
+  type: dict
+  returned: for V(finished)
 checkpoint:
   description: The checkpoint, with the source's final GTID set.
   type: dict
-  returned: for V(cut_over)
+  returned: except for V(copied), V(prepared) and V(reversible)
 code:
   description: A stable identifier of the first reason.
   type: str
@@ -138,16 +193,30 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible a
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import read_key
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.run import Request
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import fencing, rollback, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration.model import Migration, OnProgress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import long_step
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.run import progress_directory
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
+STEPS = {
+    "prepared": run.prepare,
+    "replicating": run.replicate,
+    "cut_over": run.cut_over,
+    "settled": run.settle,
+    "finished": run.finish,
+    "reversible": rollback.verify,
+    "rolled_back": run.roll_back,
+}
 SPEC: dict[str, Any] = {
+    **glue.REPLICATION_SPEC,
     **glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
-    "state": {"type": "str", "choices": ["copied", "replicating", "cut_over"], "required": True},
+    "state": {"type": "str", "choices": ["copied", "attached", *STEPS], "required": True},
     "source_host": {"type": "str", "required": True},
     "source_port": {"type": "int", "default": 3306},
     "source_user": {"type": "str", "required": True},
@@ -159,6 +228,11 @@ SPEC: dict[str, Any] = {
     "into": {"type": "path", "required": True},
     "run_id": {"type": "str", "default": ""},
     "server_uuids": {"type": "list", "elements": "str", "default": []},
+    "targets": {"type": "list", "elements": "dict", "default": []},
+    "timeline": {"type": "int", "default": 1},
+    "accept": {"type": "list", "elements": "str", "default": []},
+    "replicate_back": {"type": "bool", "default": False},
+    "semi_sync": {"type": "dict"},
     "reader_user": {"type": "str", "default": "lossless_reconcile"},
     "reader_password": {"type": "str", "no_log": True},
     "progress_every": {"type": "float", "default": 5.0},
@@ -167,9 +241,10 @@ SPEC: dict[str, Any] = {
 }
 
 
-def migration_of(params: Mapping[str, Any]) -> run.Migration:
+def migration_of(params: Mapping[str, Any]) -> Migration:
     admin, key = glue.login(params), read_key(params["key_file"]) if params["key_file"] else None
-    return run.Migration(
+    cluster = {**params, **(params["semi_sync"] or {})}
+    return Migration(
         Member("source", params["source_host"], params["source_port"], params["source_port"]),
         Login(params["source_user"], params["source_password"], ca=params["source_ca"] or ""),
         glue.members(params),
@@ -177,24 +252,36 @@ def migration_of(params: Mapping[str, Any]) -> run.Migration:
         Login(params["reader_user"], params["reader_password"] or "", ca=admin.ca),
         Request(params["directory"], params["cluster"], BackupOptions(params["method"], compress=True), key=key),
         params["into"],
+        DesiredState.of(glue.members_with_witnesses(cluster), cluster) if params["semi_sync"] else None,
+        ExecutionOptions(params["replication_password"] or ""),
+        params["accept"],
+        params["replicate_back"],
     )
 
 
 def run_step(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> glue.Outcome:
     migration, state = migration_of(params), params["state"]
 
-    def work(on_progress: run.OnProgress) -> dict[str, Any]:
-        if state == "replicating":
-            return run.replicate(migration, on_progress)
-        return run.copy_source(migration, params["server_uuids"], params["run_id"], on_progress, check_only=check_mode)
+    def work(on_progress: OnProgress) -> dict[str, Any]:
+        if state == "copied":
+            hosts, uuids = params["targets"], params["server_uuids"]
+            return run.copy_source(migration, hosts, uuids, params["run_id"], on_progress, check_only=check_mode)
+        checkpoint = run.read_checkpoint(migration, params["run_id"])
+        if state == "attached":
+            return run.attach(migration, checkpoint, on_progress, params["timeline"])
+        return STEPS[state](migration, checkpoint, on_progress)
 
-    if check_mode:
-        values = work(lambda _line: None) if state == "copied" else {}
-    elif state == "cut_over":
-        values = run.cut_over(migration, params["run_id"])
-    else:
-        directory = progress_directory(f"{params['into']}-{state}")
-        values = long_step.follow(directory, work, pause_after=params["pause_after"], under_way=params["under_way"])
+    try:
+        if check_mode:
+            values = work(lambda _line: None) if state in ("copied", "reversible") else {}
+        else:
+            directory = progress_directory(f"{params['into']}-{state}")
+            values = long_step.follow(directory, work, pause_after=params["pause_after"], under_way=params["under_way"])
+    except HaError as error:
+        error.evidence["writes"] = fencing.describe_writes(migration)
+        raise
+    if "under_way" not in values:
+        values["writes"] = fencing.describe_writes(migration)
     for warning in values.pop("warnings", ()):
         warn(warning)
     return glue.Outcome(values.pop("changed", True), values)

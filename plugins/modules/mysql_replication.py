@@ -271,23 +271,14 @@ SPEC = dict(
 
 def work(params, check_mode, warn):
     """Run one convergence; see ``replication/run.py``."""
-    witnesses = [dict(each, replication_port=each["port"], witness=True) for each in params["witnesses"] or ()]
-    members = glue.members({"members": params["members"] + witnesses})
-    desired = DesiredState(
+    members = glue.members_with_witnesses(params)
+    desired = DesiredState.of(
         members,
-        k=params["acknowledgements"],
-        acknowledgement=params["acknowledgement"],
-        survive=tuple(params["survive"]),
+        params,
         primary=params["primary"],
         expendable=frozenset(params["expendable"] + params["rebuild"]),
         accepted_by=params["accept_data_loss"],
         rebuild=frozenset(params["rebuild"]),
-        user_prefix=params["replication_user_prefix"],
-        ca=params["replication_ca"] or "",
-        connect_retry=params["connect_retry"],
-        heartbeat_period=params["heartbeat_period"],
-        lists_witnesses=params["witnesses"] is not None,
-        sidecar_port=params["witness_port"],
     )
     options = ExecutionOptions.of(params, glue.clone_login(params))
     report = converge(

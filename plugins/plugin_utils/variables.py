@@ -233,6 +233,8 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_source_password": Variable(values.source_password, _NO_DEFAULT, secret=True),
     "mysql_ha_source_ca": Variable(values.absolute),
     "mysql_ha_source_method": Variable(values.one_of("clone", "mydumper", "mysqldump"), "clone"),
+    "mysql_ha_migration_accept": Variable(values.names(), []),
+    "mysql_ha_replicate_back": Variable(values.yes_no, False),
     "mysql_ha_cut_over": Variable(values.yes_no, False),
     # consistency checks
     "mysql_ha_consistency_modes": Variable(values.names(MODE), ["whole"]),

@@ -79,7 +79,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
-    | {"flow_control", "housekeeping"},
+    | {"flow_control", "housekeeping", "upgrade"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal", "flow_control", "atomic_json", "housekeeping"} | _SERVICE,

@@ -13,7 +13,7 @@ from typing import Any, Callable, Collection, Iterable, Mapping, Optional, Seque
 
 from ..binlog.statement_names import TableName
 from ..errors import HaError
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..server.executed import wait_executed
 from ..server.session import Login, Session
 from ..server.state import Member, Observation, ServerState
@@ -83,6 +83,7 @@ class Request:
         continue. 0 runs to the end. A table with unresolved rows is finished first.
     :param state: ``under_way`` from the previous invocation.
     :param record: record on the primary which replicas differ. A failure to do so is in the report's ``unrecorded``.
+    :param not_errant: transactions that a replica may have although the primary lacks them.
     """
 
     cluster: str
@@ -105,6 +106,7 @@ class Request:
     state: Optional[Mapping[str, Any]] = None
     logins: Mapping[str, Login] = dataclasses.field(default_factory=dict)
     record: bool = False
+    not_errant: GtidSet = EMPTY
 
 
 Log = Callable[[str], None]
@@ -188,10 +190,13 @@ class _Run:
         primary = self._primary(observation)
         replicas = self._replicas(primary)
         for name in replicas:
-            self._servers += check_replica(primary, name, observation.answers[name], live=bool(self._live_modes))
             state = observation.states.get(name)
             if state is not None:
+                state = dataclasses.replace(state, executed=state.executed - (request.not_errant - primary.executed))
                 self._errant[name] = errant(primary, state)
+            self._servers += check_replica(
+                primary, name, state or observation.answers[name], live=bool(self._live_modes)
+            )
         uuids = {name: state.server_uuid for name, state in observation.states.items()}
         self._in_group = {name for name, state in observation.states.items() if state.in_quorum}
         self._begin(primary, replicas, observation.states)

@@ -58,6 +58,7 @@ UNKNOWN = "unknown"
 VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
 ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL)
 """The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
+_UNKNOWN_DATABASE = 1049
 
 
 @dataclasses.dataclass(frozen=True)
@@ -211,7 +212,11 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
     late = tick.late or tick.asked_at < watched.asked_at
     began = tick.ended_at if late else None
     marks = {name: _update_member(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
-    term = _newest_record(watched.term, [m.answer for m in marks.values() if isinstance(m.answer, Sample)])
+    # The rollback of a migration drops the records on all servers.
+    known = watched.term
+    if known and {m.name for m in known.members if not m.witness} <= set(_without_schema(marks)):
+        known = None
+    term = _newest_record(known, [m.answer for m in marks.values() if isinstance(m.answer, Sample)])
     marks = {name: _accept_registered(mark, term) for name, mark in marks.items()}
     changed = term is not None and (watched.term is None or term.primary_uuid != watched.term.primary_uuid)
     result = dataclasses.replace(
@@ -237,6 +242,12 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
         busy = {name for name in result.attached if name in marks and marks[name].misses in (1, 2)}
         result = dataclasses.replace(result, attached=attached | busy)
     return result
+
+
+def _without_schema(marks: Mapping[str, MemberState]) -> list[str]:
+    return [
+        name for name, m in marks.items() if isinstance(m.answer, PollFailure) and m.answer.errno == _UNKNOWN_DATABASE
+    ]
 
 
 def _newest_record(known: Optional[TermRow], samples: Sequence[Sample]) -> Optional[TermRow]:
@@ -365,6 +376,8 @@ def store_suspicion(watched: ClusterState, verdict: Verdict) -> ClusterState:
 
 
 def _without_term(watched: ClusterState) -> Verdict:
+    if names := ", ".join(_without_schema(watched.marks)):
+        return Verdict(UNKNOWN, (f"there is no membership record on {names}, as before the cutover of migrate_in",))
     silent = [m.answer for m in watched.marks.values() if isinstance(m.answer, PollFailure)]
     if silent and len(silent) == len(watched.marks):
         return Verdict(CONTROLLER_CUT, ("no member is reachable: " + "; ".join(s.message for s in silent),))

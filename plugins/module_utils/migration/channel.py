@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The replication channel from the migration source to one member.
+"""The replication channel of a migration: from the source to a member, or back after the cutover.
 
 Convergence refuses a member with a named channel, so ``site`` cannot open the cluster while the source takes writes.
 """
@@ -7,28 +7,57 @@ Convergence refuses a member with a named channel, so ``site`` cannot open the c
 from __future__ import annotations
 
 import time
+from typing import Callable, Mapping, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
-from ..replication.repoint import receiver_options
+from ..replication import semi_sync
+from ..replication.repoint import POLL_EVERY, receiver_options
 from ..server import replica_threads
+from ..server.deadline import Deadline
 from ..server.executed import executed, wait_executed
 from ..server.session import Login, Session
 from ..server.state import MIGRATION_CHANNEL, Member
+from .model import QUICKLY, WITHIN
 
-WITHIN = 60.0
 _FOR_CHANNEL = f"FOR CHANNEL '{MIGRATION_CHANNEL}'"
-_POLL_INTERVAL = 1.0
+_ALTERNATIVES = f"""SELECT HOST, PORT FROM mysql.replication_asynchronous_connection_failover
+    WHERE Channel_name = '{MIGRATION_CHANNEL}'"""
+_POLL_INTERVAL, _CONNECT_WITHIN = 1.0, 15.0
 _CONNECT_RETRY, _HEARTBEAT_PERIOD = 5, 1.0
 
 
-def attach(member: Session, source: Member, login: Login) -> bool:
-    """Start replication from the source, and return whether it was not running."""
-    status = _status(member)
+def attach(replica: Session, source: Member, login: Login, *, alternatives: Sequence[Member] = ()) -> bool:
+    """Start replication from ``source``, and return whether it was not running.
+
+    :param alternatives: the servers to which MySQL fails over when it loses the connection, the preferred one first.
+    """
+    if alternatives:
+        _set_alternatives(replica, alternatives)
+    status = _status(replica)
     if status.get("Replica_IO_Running") == status.get("Replica_SQL_Running") == "Yes":
         return False
     if status:
-        replica_threads.stop(member, MIGRATION_CHANNEL, within=WITHIN)
+        replica_threads.stop(replica, MIGRATION_CHANNEL, within=WITHIN)
+    fails_over = {"SOURCE_CONNECTION_AUTO_FAILOVER": 1, "SOURCE_RETRY_COUNT": 2, "SOURCE_CONNECT_RETRY": 1}
+    _configure(replica, MIGRATION_CHANNEL, source, login, fails_over if alternatives else {})
+    replica.execute(f"START REPLICA {_FOR_CHANNEL}", within=WITHIN)
+    return True
+
+
+def attach_member(member: Session, source: Member, login: Login) -> bool:
+    """Like ``attach``. The member acknowledges nothing, and with a sync for each event would not keep up."""
+    semi_sync.defer_relay_log_sync(member, within=WITHIN)
+    return attach(member, source, login)
+
+
+def detach_member(member: Session) -> None:
+    detach(member)
+    # This also makes it sync its relay log again.
+    semi_sync.set_acknowledge(member, False, within=WITHIN)
+
+
+def _configure(replica: Session, name: str, source: Member, login: Login, more: Mapping[str, int]) -> None:
     options = receiver_options(
         source,
         login.user,
@@ -37,11 +66,45 @@ def attach(member: Session, source: Member, login: Login) -> bool:
         connect_retry=_CONNECT_RETRY,
         heartbeat_period=_HEARTBEAT_PERIOD,
     )
-    clause = ", ".join(f"{name} = %s" for name in options)
-    statement = f"CHANGE REPLICATION SOURCE TO {clause}, SOURCE_AUTO_POSITION = 1 {_FOR_CHANNEL}"
-    member.execute(statement, tuple(options.values()), within=WITHIN, secret=True)
-    member.execute(f"START REPLICA {_FOR_CHANNEL}", within=WITHIN)
-    return True
+    options.update(more, SOURCE_AUTO_POSITION=1)
+    statement = f"CHANGE REPLICATION SOURCE TO {', '.join(f'{each} = %s' for each in options)} FOR CHANNEL '{name}'"
+    replica.execute(statement, tuple(options.values()), within=WITHIN, secret=True)
+
+
+def _set_alternatives(replica: Session, servers: Sequence[Member]) -> None:
+    for row in replica.query(_ALTERNATIVES, within=WITHIN):
+        delete = "SELECT asynchronous_connection_failover_delete_source(%s, %s, %s, '')"
+        replica.execute(delete, (MIGRATION_CHANNEL, row["HOST"], row["PORT"]), within=WITHIN)
+    for rank, each in enumerate(servers):
+        add = "SELECT asynchronous_connection_failover_add_source(%s, %s, %s, '', %s)"
+        replica.execute(add, (MIGRATION_CHANNEL, each.host, each.replication_port, 100 - rank), within=WITHIN)
+
+
+def probe(replica: Session, name: str, source: Member, login: Login) -> None:
+    """Check on the unused channel ``name`` that the server can replicate from ``source``. It applies nothing.
+
+    :raises HaError: ``receiver_not_connected``.
+    """
+    detach(replica, name)
+    _configure(replica, name, source, login, {})
+    try:
+        replica.execute(f"START REPLICA IO_THREAD FOR CHANNEL '{name}'", within=WITHIN)
+        deadline = Deadline(_CONNECT_WITHIN)
+        # The binlog's name arrives only once the source has accepted the request for it.
+        while not (status := _status(replica, name))["Source_Log_File"]:
+            if status["Last_IO_Error"] or deadline.over:
+                raise HaError(
+                    "receiver_not_connected",
+                    f"{replica.name} cannot replicate from {source.name}: {status['Last_IO_Error'] or 'no response'}",
+                    next_step=f"Open port {source.replication_port} for it, and let {login.user} log in from there.",
+                )
+            time.sleep(POLL_EVERY)
+    finally:
+        detach(replica, name)
+
+
+def exists(replica: Session) -> bool:
+    return bool(_status(replica))
 
 
 def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
@@ -50,7 +113,7 @@ def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
     :raises HaError: ``migration_stalled``: replication has stopped, or applied nothing for ``stall`` seconds.
     """
     left, since = len(gtids) + 1, time.monotonic()
-    while not wait_executed(member, str(gtids), timeout=_POLL_INTERVAL, statement=WITHIN):
+    while not wait_executed(member, str(gtids), timeout=_POLL_INTERVAL, statement=min(max(stall, QUICKLY), WITHIN)):
         missing, status = gtids - GtidSet.parse(executed(member, within=WITHIN)), _status(member)
         if len(missing) < left:
             left, since = len(missing), time.monotonic()
@@ -60,20 +123,46 @@ def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
             why = error or "replication does not advance"
             raise HaError(
                 "migration_stalled",
-                f"{member.name} lacks {len(missing)} transactions of the source: {why}",
+                f"{member.name} lacks {len(missing)} transactions: {why}",
                 evidence={"member": member.name, "missing": str(missing)},
                 next_step=f"See SHOW REPLICA STATUS {_FOR_CHANNEL} there, fix the cause, and run the playbook again. If"
-                " the source has purged these transactions, start over (docs/migrate-in.md).",
+                " these transactions are purged, start over (docs/migrate-in.md).",
             )
 
 
-def detach(member: Session) -> None:
-    if _status(member):
-        replica_threads.stop(member, MIGRATION_CHANNEL, within=WITHIN)
-        member.execute(f"RESET REPLICA ALL {_FOR_CHANNEL}", within=WITHIN)
+def catch_up(source: Session, replicas: Sequence[Session], stall: float) -> GtidSet:
+    """Wait until the replicas have executed what their source has now, and return that."""
+    gtids = GtidSet.parse(executed(source, within=WITHIN))
+    for each in replicas:
+        wait_for(each, gtids, stall=stall)
+    return gtids
 
 
-def _status(member: Session) -> dict[str, str]:
-    rows = member.query("SHOW REPLICA STATUS", within=WITHIN)
-    found = next((row for row in rows if row["Channel_Name"] == MIGRATION_CHANNEL), {})
-    return {name: str(value) for name, value in found.items()}
+def approach(catch_up_once: Callable[[float], object]) -> None:
+    """Catch up until that takes at most a second, so that stopping the writes now costs no more.
+
+    :raises HaError: ``migration_stalled``.
+    """
+    deadline = Deadline(WITHIN)
+    while not deadline.over:
+        began = time.monotonic()
+        catch_up_once(WITHIN)
+        if time.monotonic() - began <= _POLL_INTERVAL:
+            return
+    raise HaError(
+        "migration_stalled",
+        f"replication stayed more than {_POLL_INTERVAL:g} s behind for {WITHIN:g} s",
+        next_step="Pause the batch jobs or wait for less load, and run the playbook again.",
+    )
+
+
+def detach(replica: Session, name: str = MIGRATION_CHANNEL) -> None:
+    if _status(replica, name):
+        replica_threads.stop(replica, name, within=WITHIN)
+        replica.execute(f"RESET REPLICA ALL FOR CHANNEL '{name}'", within=WITHIN)
+
+
+def _status(replica: Session, name: str = MIGRATION_CHANNEL) -> dict[str, str]:
+    rows = replica.query("SHOW REPLICA STATUS", within=WITHIN)
+    found = next((row for row in rows if row["Channel_Name"] == name), {})
+    return {column: str(value) for column, value in found.items()}

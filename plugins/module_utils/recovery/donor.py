@@ -34,6 +34,10 @@ _DEFAULT_USERS = frozenset(
     | {"mysql_router_lossless", _PROBE}
 )
 _DEFAULT_PREFIXES = ("lossless_repl_", RECOVERY_PREFIX)
+# The members load these from their option file, and do not start beside the former semi-sync plugins.
+_FORGET_OUR_PLUGINS = (
+    "DELETE FROM mysql.plugin WHERE LEFT(name, 14) = 'rpl_semi_sync_' OR name IN ('clone', 'auth_socket')"
+)
 _ACCOUNTS = """SELECT User AS user, Host AS host, plugin AS plugin, HEX(authentication_string) AS hash,
     password_lifetime AS lifetime FROM mysql.user"""
 
@@ -89,7 +93,9 @@ def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> 
         existing = [row for row in session.query(_ACCOUNTS, within=_WITHIN) if inventory.is_ours(str(row["user"]))]
         if is_copy:
             _refuse_reused_passwords(session, copy, existing, inventory)
-        obsolete = _replace_accounts(session, existing, inventory)
+        # No backup precedes a migration, and its source must not receive these accounts if it replicates back.
+        obsolete = _replace_accounts(session, existing, inventory, log_later=checkpoint.source_cluster != MIGRATION)
+        session.execute(_FORGET_OUR_PLUGINS, within=_WITHIN)
         _admit_host_root(session)
         metadata.drop(session, within=_WITHIN)
         change_events = scheduled_events.disable if is_copy else scheduled_events.disable_on_replica
@@ -108,7 +114,9 @@ def _name(row: Mapping[str, Any]) -> str:
     return f"{identifier(str(row['user']))}@{identifier(str(row['host']))}"
 
 
-def _replace_accounts(session: Session, existing: Sequence[Mapping[str, Any]], inventory: Accounts) -> list[str]:
+def _replace_accounts(
+    session: Session, existing: Sequence[Mapping[str, Any]], inventory: Accounts, *, log_later: bool
+) -> list[str]:
     """Create the inventory's accounts anew, and lock the collection's other accounts. Return the latter."""
     wanted = {each.sql_name for each in inventory.wanted}
     obsolete = sorted(set(map(_name, existing)) - wanted)
@@ -117,7 +125,7 @@ def _replace_accounts(session: Session, existing: Sequence[Mapping[str, Any]], i
     for account in inventory.wanted:
         session.execute(f"DROP USER IF EXISTS {account.sql_name}", within=_WITHIN)
         password = inventory.passwords[account.duty]
-        accounts.ensure(session, account, password, set_password=True, dry=False, within=_WITHIN, log_later=True)
+        accounts.ensure(session, account, password, set_password=True, dry=False, within=_WITHIN, log_later=log_later)
     return obsolete
 
 

@@ -7,6 +7,7 @@ import os
 from typing import Any, Mapping, Optional
 
 from ..backup import background
+from ..errors import HaError
 
 FINISHED: Mapping[str, Any] = {"finished": True, "progress": {"line": ""}}
 
@@ -29,7 +30,12 @@ def follow(
     """
     os.makedirs(directory, mode=0o750, exist_ok=True)
     run = str((under_way or {}).get("run", ""))
-    state = background.follow_in_background(directory, work, run=run, seconds=pause_after or float("inf"))
+    try:
+        state = background.follow_in_background(directory, work, run=run, seconds=pause_after or float("inf"))
+    except HaError as error:
+        if error.code == "backup_interrupted":
+            error.message, error.next_step = "the process of this step was killed", "Run the playbook again."
+        raise
     if state.result is None:
         return {"finished": False, "progress": {"line": state.line}, "under_way": {"run": state.run}}
     return {**state.result, **FINISHED}

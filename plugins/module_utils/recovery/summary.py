@@ -32,6 +32,10 @@ def estimate(full: Manifest, binlog_bytes: int, members: int) -> float:
     )
 
 
+def _operation(checkpoint: Checkpoint) -> str:
+    return "migration" if checkpoint.source_cluster == MIGRATION else "restore"
+
+
 def forecast(
     plan: Plan,
     full: Manifest,
@@ -45,7 +49,7 @@ def forecast(
     """Describe a restore that has yet to be done."""
     checkpoint = plan.checkpoint
     if plan.resumed:
-        yield f"Resuming the restore {checkpoint.run_id}."
+        yield f"Resuming the {_operation(checkpoint)} {checkpoint.run_id}."
     yield f"Backup: {full.name} ({format_size(full.data_size)}) of {checkpoint.source_cluster}."
     yield f"Target: the state of {utc(restored_to)} on timeline {timeline}."
     yield from recovered(salvage)
@@ -99,13 +103,11 @@ def without_archiving(name: str) -> str:
 def resumption(checkpoint: Checkpoint) -> Iterator[str]:
     """Describe a restore whose members are already seeded."""
     if checkpoint.phase == FINISHED:
-        yield f"This restore was already done ({checkpoint.run_id}). No data is changed now."
+        yield f"This {_operation(checkpoint)} was already done ({checkpoint.run_id}). No data is changed now."
     elif checkpoint.phase != STARTED:
-        yield f"Resuming the restore {checkpoint.run_id}. The members have their data, and keep it."
-    yield (
-        "To restore to the same target again, and discard what was written since, add"
-        f" -e mysql_ha_restore_again={checkpoint.run_id}."
-    )
+        yield f"Resuming the {_operation(checkpoint)} {checkpoint.run_id}. The members have their data, and keep it."
+    again = "copy the source" if checkpoint.source_cluster == MIGRATION else "restore to the same target"
+    yield (f"To {again} again, and discard what was written since, add -e mysql_ha_restore_again={checkpoint.run_id}.")
 
 
 def result(checkpoint: Checkpoint, *, serving_at: float) -> dict[str, Any]:

@@ -233,7 +233,8 @@ class StepExecutor:
         again = self._no_tx(session)
         self._guard(counted == again, session, "commits went unacknowledged meanwhile", before=counted, after=again)
         row = dataclasses.replace(step.row, no_tx_base=again, run_id=self._run_id)
-        self._guard(self._revision(session) == row.revision - 1, session, "the membership record changed")
+        previous = row.revision - 1 if situation.term else 0
+        self._guard(self._revision(session) == previous, session, "the membership record changed")
         schema.write_term(session, row, within=self._options.statement)
         self._guard(self._revision(session) == row.revision, session, "another membership record is in force")
 

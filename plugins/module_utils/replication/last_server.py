@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Plan the way back when so many members have lost their disks that neither a commit nor a failover is possible. Pure.
+"""Plan the recovery when so many members have lost their disks that neither a commit nor a failover is possible. Pure.
 
 Every missing member must answer as a new, empty server, so no other primary can exist. The survivor with the most
 transactions then registers them in a new term, without semi-sync and while it is closed to applications. Convergence

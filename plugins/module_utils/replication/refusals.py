@@ -14,7 +14,17 @@ from ..refusal import Reason
 from ..server import settings
 from ..server.applier_errors import advise_on_applier
 from ..server.dialect import MAX_COPIES, version_tuple
-from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState, TermRow
+from ..server.state import (
+    DIFFERENT,
+    MIGRATION_CHANNEL,
+    NOT_SUPPORTED,
+    OFF,
+    TO_BE_CLONED,
+    Member,
+    NoAnswer,
+    ServerState,
+    TermRow,
+)
 from ..server.unfit_tables import check_engines
 from ..topology import diagnose, durability, lineage, reattachment
 from ..topology.unreplicated import LOAD_THE_DUMP
@@ -409,7 +419,7 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
     if state.witness:
         return
     filter_drift = settings.filters(state.settings)  # refused below with their own code
-    found = settings.drift(state.settings, desired.acknowledgement)
+    found = settings.drift(state.settings, state.required_mode(desired.acknowledgement))
     drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in filter_drift]
     if drifted:
         what = ", ".join(f"{d.name}={d.actual} (must be {d.expected})" for d in drifted)
@@ -446,7 +456,9 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
         yield _reason(
             "other_channels",
             f"{state.name} has additional replication channels: {', '.join(others)}",
-            "Remove them (RESET REPLICA ALL FOR CHANNEL ...). The collection supports only the default channel.",
+            "Use migrate_in until its cutover: the source takes the writes."
+            if MIGRATION_CHANNEL in others
+            else "Remove them (RESET REPLICA ALL FOR CHANNEL ...). The collection supports only the default channel.",
             member=state.name,
             channels=others,
         )

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Mapping, Optional
+from typing import Any, Mapping, Optional
 
 from ..gtid import EMPTY, GtidSet
 from ..server.accounts import replication_user
@@ -47,6 +47,23 @@ class DesiredState:
     given_up: GtidSet = EMPTY
     rebuild: frozenset[str] = frozenset()
     accepted_by: str = ""
+
+    @classmethod
+    def of(cls, members: tuple[Member, ...], options: Mapping[str, Any], **fields: Any) -> DesiredState:
+        """Build it from the module options that describe a whole cluster."""
+        return cls(
+            members,
+            k=options["acknowledgements"],
+            acknowledgement=options["acknowledgement"],
+            survive=tuple(options["survive"]),
+            user_prefix=options["replication_user_prefix"],
+            ca=options["replication_ca"] or "",
+            connect_retry=options["connect_retry"],
+            heartbeat_period=options["heartbeat_period"],
+            lists_witnesses=options["witnesses"] is not None,
+            sidecar_port=options["witness_port"],
+            **fields,
+        )
 
     @property
     def names(self) -> frozenset[str]:

@@ -448,7 +448,7 @@ _NO_LOCKING = "FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0"
 
 
 class _Writer:
-    """The statements that change one account."""
+    """The statements that change one account. The source of a migration may replicate them, and lacks the account."""
 
     def __init__(self, session: Session, account: Account, within: float) -> None:
         self._session = session
@@ -485,19 +485,19 @@ class _Writer:
     def set_password(self, password: str, keep_old: bool) -> None:
         if keep_old:
             try:
-                self._execute_secret("ALTER USER {} IDENTIFIED BY %s RETAIN CURRENT PASSWORD", password)
+                self._execute_secret("ALTER USER IF EXISTS {} IDENTIFIED BY %s RETAIN CURRENT PASSWORD", password)
                 return
             except StatementFailed as error:
                 if error.errno not in _NOT_RETAINED:
                     raise
-        self._execute_secret("ALTER USER {} IDENTIFIED BY %s", password)
+        self._execute_secret("ALTER USER IF EXISTS {} IDENTIFIED BY %s", password)
 
     def set_password_again(self, known: AccountState) -> None:
         """Set the password from its stored hash, which bypasses the password strength and reuse policies."""
-        self._execute_secret(f"ALTER USER {{}} IDENTIFIED WITH {identifier(known.plugin)} AS %s", known.kept)
+        self._execute_secret(f"ALTER USER IF EXISTS {{}} IDENTIFIED WITH {identifier(known.plugin)} AS %s", known.kept)
 
     def alter(self, what: str) -> None:
-        self._execute(f"ALTER USER {self._name} {what}")
+        self._execute(f"ALTER USER IF EXISTS {self._name} {what}")
 
     def revoke(self, privileges: str, subject: str) -> None:
         self._execute(f"REVOKE {privileges} ON {_quoted(subject)} FROM {self._name}")

@@ -42,6 +42,10 @@ def read_disabled(session: Session, *, within: float) -> list[Name]:
     return [(str(row["s"]), str(row["e"])) for row in _events(session, _DISABLED, within)]
 
 
+def read_enabled(session: Session, *, within: float) -> list[Name]:
+    return [(str(row["s"]), str(row["e"])) for row in _events(session, ENABLED, within)]
+
+
 def keep_disabled(session: Session, names: Iterable[Sequence[str]], *, within: float) -> tuple[list[str], list[str]]:
     """Disable those of these events that exist, so that no promotion enables them. Returns what ``enable`` does."""
     wanted = {tuple(name) for name in names}

@@ -14,7 +14,18 @@ from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Reason
 from ..server import dialect, settings
 from ..server.settings import Drift
-from ..server.state import CONNECTING, OFF, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
+from ..server.state import (
+    CONNECTING,
+    MIGRATION_CHANNEL,
+    OFF,
+    ON,
+    REFUSED,
+    Member,
+    NoAnswer,
+    Observation,
+    ServerState,
+    TermRow,
+)
 from . import durability, lineage, unreplicated, witnesses
 from .durability import DurabilityStatement
 from .semi_sync_report import FRESH_WITHIN
@@ -258,7 +269,7 @@ def _server_verdict(
     answer = observation.answers[name]
     if isinstance(answer, NoAnswer):
         return _unreachable_verdict(answer, observation, name == primary_name, primary_uuid)
-    drifted = settings.drift(answer.settings, acknowledgement)
+    drifted = settings.drift(answer.settings, answer.required_mode(acknowledgement))
     errant_gtids = errant(answer, observation, primary, primary_uuid)
     lag_seconds = lag(answer, primary, primary_uuid) if answer.server_uuid != primary_uuid else None
     if lag_seconds is not None and answer.applier:
@@ -342,6 +353,8 @@ def _cluster_verdict(
     if not primary_uuid and primary_name is None:
         if all(s.verdict == EMPTY_SERVER for s in servers.values() if s.name in observation.states):
             return FRESH, ["all reachable servers are empty"]
+        if any(MIGRATION_CHANNEL in s.channels for s in observation.states.values()):
+            return NO_PRIMARY, ["a migration awaits its cutover (docs/migrate-in.md)"]
         return NO_PRIMARY, ["no single server can be identified as the primary"]
     if primary is None:
         silent = servers.get(primary_name or "")

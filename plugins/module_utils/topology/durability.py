@@ -106,7 +106,7 @@ class LevelStatement:
         if self.no_database_left:
             return "it has every database server"
         if self.k_required > MAX_COPIES:
-            return f"it has {self.k_required} of the servers, and may have {MAX_COPIES}"
+            return f"{self.k_required} members share this {self.level} or have none set; at most {MAX_COPIES} may"
         return f"needs k={self.k_required}"
 
 

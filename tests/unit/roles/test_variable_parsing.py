@@ -160,6 +160,8 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_source_ca": "/srv/source-ca.pem",
     "mysql_ha_source_method": "mydumper",
     "mysql_ha_cut_over": True,
+    "mysql_ha_replicate_back": True,
+    "mysql_ha_migration_accept": ["time_zone", "web@%"],
     "mysql_ha_unit": "mysqld",
     "mysql_ha_socket": "/run/mysql.sock",
     "mysql_ha_ca_cert": "/srv/ca.pem",

@@ -17,7 +17,7 @@ from ...server import schema
 from ...server.pool import in_parallel
 from ...server.read import IN_QUORUM
 from ...server.session import ConnectFailed, Row, StatementFailed
-from ...server.state import LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED, Member
+from ...server.state import LOGIN_FAILED, MIGRATION_CHANNEL, NOT_SUPPORTED, TLS_FAILED, Member
 from .admission import NEXT_STEP, Admission
 from .plan import LogFile, Source
 
@@ -37,6 +37,10 @@ _GROUP = (
     f"SELECT ({IN_QUORUM}) AS in_quorum, RECEIVED_TRANSACTION_SET AS received"
     " FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_applier'"
 )
+_MIGRATES = (
+    "SELECT CHANNEL_NAME FROM performance_schema.replication_connection_status"
+    f" WHERE CHANNEL_NAME = '{MIGRATION_CHANNEL}' AND SERVICE_STATE = 'ON'"
+)
 _NEEDS_OPERATOR = (LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED)
 """These failures do not clear up without an operator."""
 _DENIED = 1142
@@ -52,6 +56,7 @@ class _Role:
     primary: str = ""
     in_group: bool = False
     in_quorum: bool = False
+    migrates: bool = False
 
 
 Connect = Callable[[Member], "Connection"]
@@ -109,7 +114,11 @@ def _primaries(roles: Mapping[str, _Role], current: str) -> list[str]:
     newest = max(roles.values(), key=lambda each: each.revision, default=None)
     if newest and newest.revision:
         return [name for name, each in others.items() if each.server_uuid == newest.primary]
-    return [name for name, each in others.items() if each.writable]
+    # Until the cutover of a migration, every member logs all transactions of its source.
+    migrating = sorted(
+        (name for name, each in others.items() if each.migrates), key=lambda name: (name != current, name)
+    )
+    return [name for name, each in others.items() if each.writable] or migrating[:1]
 
 
 def foreign_source(why: str) -> HaError:
@@ -168,7 +177,7 @@ class Connection(abc.ABC):
         :raises HaError: a statement failed.
         """
         row = self._session.one(_WRITABLE, within=WITHIN)
-        group, term = self._group(), self._term()
+        group, migrates, term = self._channel(_GROUP), bool(self._channel(_MIGRATES)), self._term()
         return _Role(
             str(row["uuid"]),
             bool(int(row["writable"])),
@@ -176,6 +185,7 @@ class Connection(abc.ABC):
             str(term.get("primary_uuid", "")),
             in_group=bool(group),
             in_quorum=bool(int(group.get("in_quorum", 0))),
+            migrates=migrates,
         )
 
     def objection(self, admission: Admission) -> str:
@@ -186,10 +196,10 @@ class Connection(abc.ABC):
         facts = self._session.one(_FACTS, within=WITHIN)
         return admission.objection(self.member.name, str(facts["uuid"]), GtidSet.parse(str(facts["executed"])))
 
-    def _group(self) -> Row:
-        """Read the group state; empty without a group, or if the account may not see it."""
+    def _channel(self, query: str) -> Row:
+        """Read the state of a channel; empty if there is none, or if the account may not see it."""
         granted = len(self._session.query(_GROUP_TABLES, within=WITHIN)) == 2
-        return self._session.one(_GROUP, within=WITHIN) if granted else {}
+        return self._session.one(query, within=WITHIN) if granted else {}
 
     def _term(self) -> Row:
         """Read the membership record. This must be the session's last statement: ``mysql`` exits on an error."""
@@ -220,7 +230,7 @@ class Connection(abc.ABC):
                 for row in files
             ),
             GtidSet.parse(str(facts["purged"] or "")),
-            GtidSet.parse(str(self._group().get("received") or "")),
+            GtidSet.parse(str(self._channel(_GROUP).get("received") or "")),
         )
 
     def previous(self, file: str) -> GtidSet:

@@ -1,0 +1,24 @@
+---
+# Values that the plays of migrate_in.yml and migrate_back.yml share. They extend and override restore_cluster.yml.
+restore_is_migration: true
+restore_source_cluster: migration source
+
+# The result of the latest step.
+migration_last: "{{ hostvars[restore_source].migration_result | default({}) }}"
+migration_is_open: "{{ migration_last.checkpoint.phase | default('') in ['registered', 'finished'] }}"
+migration_prepares: "{{ not ansible_check_mode and restore_registers }}"
+migration_cuts_over: "{{ not ansible_check_mode and (migration_is_open or lookup('lossless.mysql_ha.value', 'mysql_ha_cut_over')) }}"
+
+migration_semi_sync:
+  acknowledgements: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count') }}"
+  acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
+  witnesses: "{{ query('lossless.mysql_ha.members', witnesses=true) }}"
+  witness_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port') }}"
+  survive: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_survive') }}"
+  connect_retry: "{{ replication_connect_retry | default(1) | int }}"
+
+migration_summary:
+  - "{{ migration_last.writes }} Point the applications to the cluster, which has every transaction of the source."
+  - >-
+    {{ 'The source replicates from the cluster. To return to it, run the playbook lossless.mysql_ha.migrate_back.'
+       if lookup('lossless.mysql_ha.value', 'mysql_ha_replicate_back') else 'To be able to return to the source, see docs/migrate-in.md.' }}

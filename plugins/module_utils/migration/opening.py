@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Turn members that have the same transactions into a semi-sync cluster, and test beforehand that this will work."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from ..errors import HaError
+from ..fault_points import reach
+from ..recovery.model import Checkpoint
+from ..recovery.new_server import Layout, first_record
+from ..refusal import Refusal
+from ..replication import receivers, refusals, repoint, steps
+from ..replication.plan import Decide, Decision, Settled, next_step
+from ..replication.run import converge
+from ..replication.situation import DesiredState, Primary, Situation, account_of, apply_out_of_service
+from ..server.session import Login
+from ..server.state import NoAnswer
+from . import channel
+from .model import QUICKLY, WITHIN, Migration
+
+_GONE_AT_THE_CUTOVER = ("other_channels", "errant_transactions")
+"""Refusals that hold only while each member replicates from the source, at its own pace."""
+
+
+def _converge(migration: Migration, desired: DesiredState, checkpoint: Checkpoint, decide: Decide) -> Situation:
+    options = dataclasses.replace(migration.options, statement=QUICKLY, connect=QUICKLY, stall=QUICKLY)
+    desired = dataclasses.replace(desired, primary=checkpoint.primary)
+    return converge(desired.members, migration.admin, desired, options, cluster=checkpoint.cluster, decide=decide).after
+
+
+def check(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -> None:
+    """Check that convergence accepts the members, and let every replica and witness connect to the first primary.
+
+    :raises HaError: the refusals of a convergence, ``receiver_not_connected``, ``sidecar_unreachable``.
+    """
+
+    def decide(situation: Situation, wanted: DesiredState) -> Decision:
+        first = Primary(checkpoint.primary, checkpoint.members[checkpoint.primary], "the migration chose it")
+        found = refusals.find_reasons(situation, apply_out_of_service(wanted, situation), first)
+        reasons = [each for each in found if each.code not in _GONE_AT_THE_CUTOVER]
+        return Refusal.of(reasons) if reasons else Settled(first.name)
+
+    observation = _converge(migration, desired, checkpoint, decide).observation
+    if observation.term:
+        message = "the members already have a membership record"
+        raise HaError("migration_differs", message, next_step="Start over (docs/migrate-in.md).")
+    primary, password = observation.states[checkpoint.primary], migration.options.replication_password
+    with migration.pool() as pool:
+        for name in observation.states:
+            state, session = pool.read(name, within=WITHIN), pool.session(name)
+            link = receivers.Link(pool.member(primary.name), account_of(desired, state), password, desired.ca)
+            if isinstance(state.sidecar, NoAnswer):
+                raise receivers.sidecar_unreachable(name, state.sidecar)
+            if state.witness:
+                receivers.reset(session, lambda received: received - primary.executed, within=WITHIN)
+                try:
+                    receivers.repoint_member(pool, state, link, acknowledge=False, base=primary.executed, within=WITHIN)
+                    repoint.wait_connected(session, primary.server_uuid, within=migration.options.connect)
+                finally:
+                    receivers.reset(session, receivers.no_errant, within=WITHIN)
+            elif name != primary.name:
+                channel.probe(session, "", link.target, Login(link.user, password, link.ca))
+
+
+def connect(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -> None:
+    """Set up semi-sync replication, but write no membership record. Nothing can make a member writable yet."""
+
+    def decide(situation: Situation, wanted: DesiredState) -> Decision:
+        step = next_step(situation, wanted)
+        return Settled(step.name) if isinstance(step, steps.WriteTerm) else step
+
+    _converge(migration, desired, checkpoint, decide)
+
+
+def allow_writes(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -> None:
+    """Write the first membership record, in a term above that of any earlier cluster, and open the primary."""
+
+    def decide(situation: Situation, wanted: DesiredState) -> Decision:
+        states = situation.observation.states
+        if situation.term and situation.term.written_at:
+            reach("migration:registered")
+        if writable := [name for name, state in states.items() if state.writable]:
+            return Settled(writable[0])
+        step = next_step(situation, wanted)
+        if not isinstance(step, steps.WriteTerm) or situation.term:
+            return step
+        first = first_record(checkpoint, Layout((), wanted.k, wanted.acknowledgement, False), states[step.name])
+        reason = f"migrated from {migration.source.host}"[:255]
+        row = dataclasses.replace(
+            first, members=step.row.members, reason=reason, inherited=str(states[step.name].executed)
+        )
+        return dataclasses.replace(step, row=row)
+
+    _converge(migration, desired, checkpoint, decide)
