@@ -34,12 +34,18 @@ endif
 ifeq ($(SCENARIO),power_loss)
 LAB_COMPANION := power
 endif
+# This one recreates its lab of bare hosts, and upgrades it.
+ifeq ($(SCENARIO),journey)
+LAB_COMPANION := production
+export LAB_MYSQLD ?= 8.0
+export LAB_NEXT_MYSQLD ?= 8.4
+endif
 export LAB_COMPANION
 # The benchmarks measure HAProxy as well as the VIP.
 ifneq ($(filter bench bench-load,$(MAKECMDGOALS)),)
 export LAB_HAPROXY ?= yes
 endif
-HAS_HAPROXY := $(filter-out power,$(LAB_COMPANION))$(call yes,$(LAB_ROUTED) $(LAB_HAPROXY))
+HAS_HAPROXY := $(filter-out power production,$(LAB_COMPANION))$(call yes,$(LAB_ROUTED) $(LAB_HAPROXY))
 
 export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
 export ANSIBLE_INVENTORY := $(abspath $(LAB_STATE_DIR))$(addprefix .,$(LAB_COMPANION))/inventory/hosts.yml
@@ -53,7 +59,7 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_overload cluster_month multi_primary_conflict router_restart
 WITNESS_DRILLS := witness_only_has_it witness_lost witness_disk_full witness_torn
 # Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation rebuild certificates rolling_restart ordinary_habits proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation rebuild certificates rolling_restart ordinary_habits proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss journey $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # These need a manager, as the playbook drills do.
 MANAGED_DRILLS := ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation rebuild certificates rolling_restart ordinary_habits proof_withdrawn upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS) $(WITNESS_DRILLS)
 # Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
@@ -110,7 +116,7 @@ demo: lab-up ## deploy a cluster with a manager, crash the primary under load, f
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter power_loss,$(SCENARIO)),venv,$(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up)))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
+drill: $(if $(filter power_loss journey,$(SCENARIO)),venv,$(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up)))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else

@@ -24,6 +24,7 @@ from benchmarks import (
     manager_clusters,
     manager_failover,
     manager_watch,
+    migration,
     planned_switchover,
     playbook_time,
     power_cut,
@@ -99,6 +100,7 @@ BENCHMARKS: Mapping[str, Entry] = {
     restore_cluster.NAME: Entry(
         restore_cluster.run, "from wiped hosts to the first write, versus point_in_time plus site, at two sizes", 1
     ),
+    migration.NAME: Entry(migration.run, "write outage of a cutover and of its rollback (by name)", 0),
     playbook_time.NAME: Entry(playbook_time.run, "site on empty hosts and unchanged, versus an earlier release", 1),
     clone.NAME: Entry(clone.run, "mysql_clone versus a plain CLONE statement, in pairs", 5),
     consistency.NAME: Entry(consistency.run, "consistency check versus plain checksums and pt-table-checksum", 5),

@@ -24,6 +24,7 @@ from drills.errors import DrillError
 from drills.group import month
 from drills.group import run as group
 from drills.large import MEGABYTES
+from drills.lifecycle import journey
 from drills.lifecycle import run as lifecycle
 from drills.operations import run as operations
 from drills.overload import run as overload
@@ -109,8 +110,9 @@ def parser() -> argparse.ArgumentParser:
         _add_count(command, "--rounds", backup.CUTS, "connection interruptions")
     for name, (description, rounds) in disaster.DRILLS.items():
         add(name, description, rounds, disaster.mutants_of(name), seed=True, default_cases="first")
-    for name, (description, _cases) in lifecycle.DRILLS.items():
-        add(name, description, seed=True)
+    for name, (description, rounds) in lifecycle.DRILLS.items():
+        add(name, description, rounds, seed=True, default_cases="first")
+    add(journey.NAME, journey.DESCRIPTION)
     for name, (description, events) in unattended.DRILLS.items():
         if name in unattended.ALONE:
             add(name, events[name].description)
@@ -184,7 +186,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.command in disaster.DRILLS:
             return disaster.run(options.command, options.cases, seed, options.mutant)
         if options.command in lifecycle.DRILLS:
-            return lifecycle.run(options.command, seed)
+            return lifecycle.run(options.command, options.cases, seed)
+        if options.command == journey.NAME:
+            return journey.run(lifecycle.TITLES)
         if options.command in distance.DRILLS:
             return distance.run(options.command, options.cases, options.mutant)
         cluster = Cluster.open()

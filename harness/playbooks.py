@@ -43,13 +43,14 @@ class Run:
 class Playbooks:
     """Playbook runs against one inventory, by default the lab's. ``variables`` are passed to every run.
 
-    :ivar collections: a collections path to use instead of this checkout's.
+    :ivar collections: a collections path to use instead of this checkout's; ``config``: likewise an ansible.cfg.
     """
 
     def __init__(self, directory: Path, inventory: Path | None = None, **variables: Any) -> None:
         self._directory, self._inventory = directory, inventory
         self.variables = variables
         self.collections: Path | None = None
+        self.config: Path | None = None
 
     def run(self, playbook: str, *options: str, **variables: Any) -> Run:
         """Run a playbook that must succeed.
@@ -81,6 +82,7 @@ class Playbooks:
         with log.open("w") as output:
             environment = {**access.environment(), "PYTHONUNBUFFERED": "1", "ANSIBLE_NOCOLOR": "1"}
             environment |= {"ANSIBLE_COLLECTIONS_PATH": str(self.collections)} if self.collections else {}
+            environment |= {"ANSIBLE_CONFIG": str(self.config)} if self.config else {}
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment)
         try:
             _wait(process, log, kill_when)

@@ -20,6 +20,14 @@ def refusal(done: Run, expected: Sequence[str], changes: Sequence[str] = ()) -> 
     return check("refusal", [*wrong, *changes, *([] if done.status else ["it succeeded"])], ", ".join(expected))
 
 
+def says(done: Run, name: str, text: str) -> Check:
+    return check(name, [] if text in done.output else [f"{text} is not in {done.log}"], text)
+
+
+def backup_verified(done: Run) -> Check:
+    return says(done, "verified", "The backup was restored and matches")
+
+
 def term(stage: Stage) -> int:
     return int(stage.hosts.sql(stage.servers.primary(), "SELECT MAX(term) FROM lossless_ha.term"))
 

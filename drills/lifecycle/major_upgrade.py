@@ -43,8 +43,7 @@ def upgraded(stage: Stage) -> Iterator[Check]:
         running = {name: stage.hosts.sql(name, "SELECT VERSION()") for name in servers.names}
         running[HOST] = f"{_series(stage, HOST, '/usr/sbin/mysqld')}."
         yield check("versions", [f"{n}: {v}" for n, v in running.items() if not v.startswith(f"{series}.")], series)
-        verified = "The backup was restored and matches" in done.output
-        yield check("verified", [] if verified else ["no backup was verified"], "before the first server")
+        yield checks.backup_verified(done)
         kept = judge.history(servers.uuids().values())
         yield stage.has_rows("rows", load, kept)
         yield settled("replicated", servers.problems, f"{len(servers.names)} members")

@@ -1,120 +1,104 @@
-"""A standalone server on a spare host takes writes, and ``migrate_in`` replaces the lab's cluster with its data."""
+"""``migrate_in`` and ``migrate_back`` under writes, each killed at every step."""
 
 from __future__ import annotations
 
-import contextlib
-import itertools
-import threading
 import time
 from collections.abc import Iterator
+from typing import Any
 
-import pymysql
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration.preflight import PRIVILEGES
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.accounts import random_password
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 
 from drills.comeback.judge import Check, check
 from drills.disaster.stage import Stage, settled
-from drills.lifecycle import checks
-from lab import existing_server, spare_hosts
+from drills.lifecycle import checks, source_server
+from drills.lifecycle.migration import Migration
+from drills.lifecycle.source_server import CLUSTER, SOURCE
+from harness.hosts import KILLED
 
-_OPTIONS = "/etc/mysql/mysql.conf.d/zz-source.cnf"
-_START = f"""set -e
-printf '[mysqld]\\nautocommit=1\\nbind_address=*\\nserver_id=77\\ngtid_mode=ON\\n' > {_OPTIONS}
-printf 'enforce_gtid_consistency=ON\\nbinlog_format=ROW\\nplugin_load_add=mysql_clone.so\\n' >> {_OPTIONS}
-mysqld --initialize-insecure --user=mysql --skip-log-bin
-systemctl start mysql
-"""
-_EVENTS = {"nightly": "ENABLED", "of_root": "ENABLED", "paused": "DISABLED"}
-_APPLICATION = """CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY);
-CREATE TABLE shop.still (id INT PRIMARY KEY, v INT); INSERT INTO shop.still VALUES (1, 1);
-CREATE USER shop IDENTIFIED BY '{password}'; GRANT ALL ON shop.* TO shop;
-CREATE DEFINER = shop EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DO DO 1;
-CREATE EVENT shop.of_root ON SCHEDULE EVERY 1 DAY DO DO 1;
-CREATE EVENT shop.paused ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1;
-CREATE USER migration IDENTIFIED BY '{password}'; GRANT {privileges} ON *.* TO migration"""
-
-
-class Application(threading.Thread):
-    """Writes to whichever of the addresses accepts it. ``acknowledged``: the address and time of each ID."""
-
-    def __init__(self, addresses: tuple[str, str], password: str) -> None:
-        super().__init__(daemon=True)
-        self._addresses, self._password, self.ends = addresses, password, threading.Event()
-        self.acknowledged: dict[int, tuple[str, float]] = {}
-
-    def run(self) -> None:
-        for number in itertools.count(1):
-            if self.ends.wait(0.05):
-                return
-            address = self._addresses[number % 2]
-            with contextlib.suppress(pymysql.err.Error), self._connect(address) as connection:
-                connection.cursor().execute("INSERT INTO shop.orders VALUES (%s)", (number,))
-                connection.commit()
-                self.acknowledged[number] = (address, time.time())
-
-    def _connect(self, address: str) -> pymysql.Connection:
-        return pymysql.connect(
-            host=address,
-            user="shop",
-            password=self._password,
-            ssl={"verify_mode": 0},
-            connect_timeout=1,
-            read_timeout=5,
-        )
-
-    def times(self, address: str) -> list[float]:
-        return [at for where, at in list(self.acknowledged.values()) if where == address]
+_ON_THE_SOURCE, _ON_THE_CLUSTER = "The source takes the writes", "The cluster takes the writes"
 
 
 def cut_over(stage: Stage) -> Iterator[Check]:
-    servers, lab, password = stage.servers, stage.hosts.lab, random_password()
-    (source,) = spare_hosts.create(lab.client, lab.config, lab.where, 1)
-    stage.cleanups.append(lambda: spare_hosts.remove(lab.client, lab.config, lab.where))
-    address, endpoint = str(lab.where.host(source)), stage.cluster.access.address
-    # The members must be able to hold its data, as in docs/migrate-in.md.
-    settings = stage.hosts.run(servers.names[0], "cat", existing_server.OWN_FILE, check=False)
-    stage.hosts.run(source, "sh", "-c", f'printf "%s\\n" "$1" > {existing_server.OWN_FILE}; {_START}', "sh", settings)
-    stage.hosts.sql(source, _APPLICATION.format(password=password, privileges=", ".join(PRIVILEGES)))
-    stage.playbooks.variables |= {"mysql_ha_source_host": address, "mysql_ha_source_password": password}
-    if stage.hosts.sql(source, "SELECT VERSION()") != stage.hosts.sql(servers.names[0], "SELECT VERSION()"):
-        # After the drill major_upgrade, a new host has the older series.
-        stage.playbooks.variables["mysql_ha_source_method"] = "mysqldump"
-    application = Application((address, endpoint), password)
-    application.start()
-    try:
-        stage.playbooks.run("migrate_in", mysql_ha_restore_confirm=stage.name)
-        writable = [name for name in servers.names if stage.hosts.sql(name, "SELECT @@super_read_only") != "1"]
-        yield check("read_only", writable, "the members are read-only before the cutover")
-        yield checks.refusal(stage.playbooks.attempt("site", "--tags=mysql_ha_replication"), ("replication channels",))
-
-        stage.hosts.sql(source, "SET sql_log_bin = 0; UPDATE shop.still SET v = 2; COMMIT")
-        refused = stage.playbooks.attempt("migrate_in", mysql_ha_cut_over=True)
-        fenced = ["the source is read-only"] if stage.hosts.sql(source, "SELECT @@read_only") != "0" else []
-        yield checks.refusal(refused, ("migration_differs", "still"), fenced)
-        stage.hosts.sql(source, "SET sql_log_bin = 0; UPDATE shop.still SET v = 1; COMMIT")
-
-        stage.playbooks.run("migrate_in", mysql_ha_cut_over=True)
-    finally:
-        application.ends.set()
-        application.join()
-    yield from _taken_over(stage, application, address, endpoint)
-    stage.hosts.sql(
-        servers.primary(), "".join(f"DROP EVENT shop.{name};" for name in _EVENTS) + "DROP USER shop, migration"
-    )
-
-
-def _taken_over(stage: Stage, application: Application, address: str, endpoint: str) -> Iterator[Check]:
-    servers, before, after = stage.servers, application.times(address), application.times(endpoint)
-    outage = min(after, default=0.0) - max(before)
-    stage.facts["write_outage_s"] = round(outage, 1)
-    yield check("serving", [] if after else ["no write reached the cluster"], f"{outage:.1f} s after the source's last")
-    yield check("read_only", [] if outage > 0 else ["both sides took writes"], "the source stopped first")
-    servers.catch_up()
-    has = {name: set(map(int, stage.hosts.sql(name, "SELECT id FROM shop.orders").split())) for name in servers.names}
-    lost = [f"{name} lacks {len(gone)}" for name, ids in has.items() if (gone := set(application.acknowledged) - ids)]
-    yield check("rows", lost, f"{len(before)} on the source, {len(after)} on the cluster")
+    migration, servers = Migration(stage), stage.servers
+    with migration.application as application:
+        migration.seed()
+        yield from _refusals(stage, migration)
+        yield from _killed_cutovers(stage, migration)
+        yield from _killed_rollbacks(stage, migration)
+        done = migration.cut_over()
+        yield application.moved(done.began, SOURCE, CLUSTER)
+        stage.facts["write_outage_s"] = application.longest_pause(done.began)
+    yield application.is_on(stage.hosts, *servers.names)
+    yield source_server.runs_events(stage.hosts, servers.primary())
+    migration.drop_accounts_and_events()
     yield settled("replicated", servers.problems, f"{len(servers.names)} members")
-    events = stage.hosts.sql(servers.primary(), "SELECT STATUS FROM information_schema.EVENTS ORDER BY EVENT_NAME")
-    yield check("events", [] if events.split() == list(_EVENTS.values()) else [events], ", ".join(_EVENTS))
     yield stage.is_monitored(servers)
     yield stage.archives(servers)
+    # The only backup is from before the first cutover.
+    yield checks.backup_verified(stage.playbooks.run("restore_verification"))
+
+
+def _killed_at(point: str) -> dict[str, Any]:
+    return {"migration_environment": {VARIABLE: f"migration:{point}"}}
+
+
+def _refusals(stage: Stage, migration: Migration) -> Iterator[Check]:
+    writable = [name for name in stage.servers.names if stage.hosts.sql(name, "SELECT @@super_read_only") != "1"]
+    yield check("read_only", writable, "the members are read-only before the cutover")
+    yield checks.refusal(stage.playbooks.attempt("site", "--tags=mysql_ha_replication"), ("replication channels",))
+    for change, undo, named in (
+        ("UPDATE shop.still SET v = 2", "UPDATE shop.still SET v = 1", "still"),
+        ("GRANT PROCESS ON *.* TO shop", "REVOKE PROCESS ON *.* FROM shop", "lacks (PROCESS)"),
+    ):
+        stage.hosts.sql(migration.source, f"SET sql_log_bin = 0; {change}; COMMIT")
+        refused = migration.cut_over(may_fail=True)
+        fenced = ["the source is read-only"] if migration.is_fenced() else []
+        yield checks.refusal(refused, ("migration_differs", named, _ON_THE_SOURCE), fenced)
+        stage.hosts.sql(migration.source, f"SET sql_log_bin = 0; {undo}; COMMIT")
+
+
+def _killed_cutovers(stage: Stage, migration: Migration) -> Iterator[Check]:
+    """End with a cluster that takes the writes."""
+    application = migration.application
+    killed = migration.cut_over(may_fail=True, kill_when=migration.is_fenced, **_killed_at("detached"))
+    yield checks.refusal(killed, ("lossless.mysql_ha.migrate_back",), [] if migration.is_fenced() else ["not fenced"])
+    stage.playbooks.run("migrate_back")
+    yield application.moved(killed.began, SOURCE)
+    for point in ("fenced", "recorded", "detached", "connected", "registered", "opened"):
+        failed = migration.cut_over(may_fail=True, **_killed_at(point))
+        last_words = failed.output.rpartition("[Stop the playbook]")[2]
+        # Once the membership record is written, the manager may open the cluster before the rollback begins.
+        is_open = point == "opened" or (point == "registered" and _ON_THE_CLUSTER in last_words)
+        expected = _ON_THE_CLUSTER if is_open else _ON_THE_SOURCE
+        yield checks.refusal(failed, ("was killed",), [] if expected in last_words else [f"not said: {expected}"])
+        yield application.moved(failed.began, SOURCE, *([CLUSTER] if is_open else []))
+        if is_open and point != "opened":
+            migration.cut_over(mysql_ha_replicate_back=True)
+            stage.playbooks.run("migrate_back")
+
+
+def _killed_rollbacks(stage: Stage, migration: Migration) -> Iterator[Check]:
+    application, servers, began = migration.application, stage.servers, time.time()
+    yield checks.refusal(stage.playbooks.attempt("migrate_back"), ("migration_would_lose_writes", _ON_THE_CLUSTER))
+    migration.cut_over(mysql_ha_replicate_back=True)
+    yield application.moved(began, CLUSTER)
+
+    # The source must follow a failover, and the loss of the member that it replicates from.
+    query = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status"
+    followed = next(name for name, uuid in servers.uuids().items() if uuid == stage.hosts.sql(migration.source, query))
+    for name in (followed, servers.primary()):
+        stage.manager().ready(servers.primary())
+        stage.hosts.kill(name)
+        application.wait(CLUSTER)
+        yield application.is_on(stage.hosts, migration.source)
+        stage.hosts.heal(name, KILLED)
+        yield settled("replicated", servers.problems, f"{name} has rejoined")
+    stage.manager().ready(servers.primary())
+
+    for point in ("stopped", "dropped", "closed"):
+        failed = stage.playbooks.attempt("migrate_back", **_killed_at(point))
+        yield checks.refusal(failed, ("was killed", "migrate_back"), [] if migration.is_fenced() else ["not fenced"])
+    stage.playbooks.run("migrate_back")
+    yield application.moved(began, CLUSTER, SOURCE)
+    yield application.is_on(stage.hosts, migration.source, *servers.names)
+    yield source_server.runs_events(stage.hosts, migration.source)

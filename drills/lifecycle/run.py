@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from drills.disaster import judge
 from drills.disaster import run as disaster
@@ -23,6 +23,7 @@ DRILLS: Mapping[str, disaster.Drill] = {
 TITLES = {
     **judge.TITLES,
     "refusal": "The playbook refuses what would fail, and changes nothing",
+    "advice": "The playbook says what to do, and that works",
     "versions": "Every server and the backup host run the new series",
     "switchover": "There was one switchover and no failover",
     "pause": "Writes continued",
@@ -33,6 +34,6 @@ TITLES = {
 }
 
 
-def run(scenario: str, seed: int) -> int:
+def run(scenario: str, cases: Sequence[str], seed: int) -> int:
     """Run a drill and return the exit status: 0 if all checks pass."""
-    return disaster.run_drill(scenario, DRILLS[scenario], (), seed, mutant="", titles=TITLES)
+    return disaster.run_drill(scenario, DRILLS[scenario], cases, seed, mutant="", titles=TITLES)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 
 import pytest
 
@@ -18,4 +19,9 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
 def test_drill_passes(scenario):
     if scenario == "major_upgrade" and not config.load().next_mysqld:
         pytest.skip("needs LAB_MYSQLD and LAB_NEXT_MYSQLD")
-    assert run.run(scenario, 7) == 0, json.loads((RESULTS / "report.json").read_text())["reasons"]
+    assert run.run(scenario, (), 7) == 0, json.loads((RESULTS / "report.json").read_text())["reasons"]
+
+
+def test_journey_passes():
+    subprocess.run(["make", "drill", "SCENARIO=journey"], cwd=config.CHECKOUT, check=True)
+    subprocess.run(["make", "lab-down", "LAB_COMPANION=production"], cwd=config.CHECKOUT, check=True)

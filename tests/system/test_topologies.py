@@ -393,6 +393,12 @@ def continue_alone(stage):
 
 
 @case
+def migrate_back(stage):
+    done = stage.attempt("migrate_back")
+    assert done.status and "Use the inventory of migrate_in" in done.output
+
+
+@case
 def migrate_in(stage):
     """There is no source here. The drill migrate_in has one."""
     done = stage.attempt("migrate_in")
