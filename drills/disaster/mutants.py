@@ -57,7 +57,7 @@ MUTANTS: Mapping[str, Mutant] = {
         "events",
         (
             Edit(f"{_LIBRARY}/recovery/donor.py", "scheduled_events.disable if is_copy else ", ""),
-            Edit("playbooks/restore_cluster.yml", "(restore_is_migration or not restore_is_copy) and ", ""),
+            Edit("playbooks/restore_cluster.yml", "not restore_is_copy and ", ""),
         ),
     ),
 }

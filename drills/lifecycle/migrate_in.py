@@ -38,6 +38,24 @@ def cut_over(stage: Stage) -> Iterator[Check]:
     yield checks.backup_verified(stage.playbooks.run("restore_verification"))
 
 
+def into_group(stage: Stage) -> Iterator[Check]:
+    migration, servers = Migration(stage), stage.servers
+    with migration.application as application:
+        migration.seed()
+        failed = migration.cut_over(may_fail=True, **_killed_at("detached"))
+        yield checks.refusal(failed, ("was killed", _ON_THE_SOURCE))
+        migration.cut_over(mysql_ha_replicate_back=True)
+        stage.playbooks.run("migrate_back")
+        yield source_server.runs_events(stage.hosts, migration.source)
+        migration.cut_over()
+        yield application.moved(failed.began, SOURCE, CLUSTER, SOURCE, CLUSTER)
+    yield application.is_on(stage.hosts, *servers.names)
+    yield source_server.runs_events(stage.hosts, servers.primary())
+    migration.drop_accounts_and_events()
+    yield settled("replicated", servers.problems, f"{len(servers.names)} members")
+    yield stage.archives(servers)
+
+
 def _killed_at(point: str) -> dict[str, Any]:
     return {"migration_environment": {VARIABLE: f"migration:{point}"}}
 

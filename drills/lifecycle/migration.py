@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.accounts import random_password
@@ -12,6 +13,7 @@ from drills.lifecycle.source_server import EVENTS, Application
 from harness.playbooks import Run
 from lab import existing_server, spare_hosts
 
+_CHECKPOINT = "/var/lib/lossless-mysql-ha-restored/migration*.json"
 _OPTIONS = ("gtid_mode=ON", "enforce_gtid_consistency=ON", "binlog_format=ROW", "plugin_load_add=mysql_clone.so")
 
 
@@ -29,10 +31,15 @@ class Migration:
         if hosts.sql(self.source, "SELECT VERSION()") != hosts.sql(first, "SELECT VERSION()"):
             # After the drill major_upgrade, a new host has the older series.
             stage.playbooks.variables["mysql_ha_source_method"] = "mysqldump"
-        self.application = Application((self.address, 3306), (stage.cluster.access.address, 3306), password)
+        # Router listens only on its own host, and the first member becomes a group's primary.
+        endpoint = str(hosts.lab.where.host(first)) if stage.servers.group else stage.cluster.access.address
+        self.application = Application((self.address, 3306), (endpoint, 3306), password)
 
     def seed(self) -> None:
-        self._stage.playbooks.run("migrate_in", mysql_ha_restore_confirm=self._stage.name)
+        stage = self._stage
+        earlier = stage.hosts.run(stage.archive.name, "sh", "-c", f"cat {_CHECKPOINT} 2>/dev/null || echo {{}}")
+        again = json.loads(earlier).get("run_id", "")
+        stage.playbooks.run("migrate_in", mysql_ha_restore_confirm=stage.name, mysql_ha_restore_again=again)
 
     def cut_over(self, *, may_fail: bool = False, **more: Any) -> Run:
         run = self._stage.playbooks.attempt if may_fail else self._stage.playbooks.run

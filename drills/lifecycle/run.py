@@ -17,7 +17,8 @@ DRILLS: Mapping[str, disaster.Drill] = {
         {"keyrings_lost": encrypted_tables.keyrings_lost},
     ),
     "migrate_in": disaster.Drill(
-        "A server outside the inventory is migrated under load", {"cut_over": migrate_in.cut_over}
+        "A server outside the inventory is migrated under load",
+        {"cut_over": migrate_in.cut_over, disaster.GROUP_CASE: migrate_in.into_group},
     ),
 }
 TITLES = {
