@@ -1,6 +1,6 @@
 """The CPU and memory that one manager process needs to monitor many clusters. Needs no lab.
 
-    python -m benchmarks.manager_watch [--clusters 300] [--seconds 10] [--samples 3] [--clear] [--profile]
+    python -m benchmarks.manager_watch [--clusters 300] [--seconds 10] [--samples 3] [--unverified] [--profile]
 
 The manager's loop runs alone in one process. Another process runs three fake servers on loopback that speak the MySQL
 protocol with TLS (``tests/unit/manager/fake_mysqld.py``), each representing one member of every cluster. All members
@@ -192,7 +192,7 @@ def _resident() -> float:
 
 # --- measuring -------------------------------------------------------------------------------------------------------
 def measure(clusters: int, seconds: float, tls_directory: str, profile: bool = False) -> Measured:
-    """Take one sample. ``tls_directory`` contains ca.pem and key.pem, or is empty for no TLS."""
+    """Take one sample. ``tls_directory`` contains ca.pem and key.pem, or is empty for unverified TLS."""
     me = [sys.executable, "-m", f"benchmarks.{NAME}"]
     peers = [*me, "--be-peers", tls_directory]
     with subprocess.Popen(peers, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as others:
@@ -253,19 +253,21 @@ def certificate(tls_directory: Path) -> str:
     return str(tls_directory)
 
 
-def results(clusters: int, seconds: float, samples: int, *, clear: bool = False, profile: bool = False) -> list[Result]:
+def results(
+    clusters: int, seconds: float, samples: int, *, unverified: bool = False, profile: bool = False
+) -> list[Result]:
     measured: list[Measured] = []
     conditions: list[Condition] = []
     started_at = time.time()
     with tempfile.TemporaryDirectory() as tls_directory:
-        tls = "" if clear else certificate(Path(tls_directory))
+        tls = "" if unverified else certificate(Path(tls_directory))
         for _number in range(samples):
             with Watch() as watch:
                 measured.append(measure(clusters, seconds, tls, profile))
             conditions.append(watch.condition)
             log_progress(f"{NAME}: {measured[-1]}")
     notes = (
-        f"{clusters} clusters of 3, two ticks per second, {seconds:g} s, {'no TLS' if clear else 'TLS'};"
+        f"{clusters} clusters of 3, two ticks per second, {seconds:g} s, {'unverified TLS' if unverified else 'TLS'};"
         " fake servers on the same machine",
     )
     version = f"fake servers on {socket.gethostname()}"
@@ -292,7 +294,7 @@ def main() -> int:
     parser.add_argument("--clusters", type=int, default=CLUSTERS)
     parser.add_argument("--seconds", type=float, default=SECONDS)
     parser.add_argument("--samples", type=int, default=3)
-    parser.add_argument("--clear", action="store_true", help="no TLS")
+    parser.add_argument("--unverified", action="store_true", help="unverified TLS")
     parser.add_argument("--profile", action="store_true", help="print a CPU profile")
     parser.add_argument("--ca", default="", help=argparse.SUPPRESS)
     parser.add_argument("--be-peers", help=argparse.SUPPRESS)
@@ -304,7 +306,7 @@ def main() -> int:
         manager(options.clusters, options.seconds, json.loads(options.be_manager), options.ca, options.profile)
     else:
         found = results(
-            options.clusters, options.seconds, options.samples, clear=options.clear, profile=options.profile
+            options.clusters, options.seconds, options.samples, unverified=options.unverified, profile=options.profile
         )
         print(table([result.as_dict() for result in found]))
     return 0

@@ -158,12 +158,13 @@
         - name: Deploy the backup services
           ansible.builtin.include_role:
             name: lossless.mysql_ha.backup
+            public: true
 
         - name: Take the first full backup
           ansible.builtin.include_role:
             name: lossless.mysql_ha.backup
             tasks_from: take_full
-          when: not restore_checkpoint.restored.prepared | default(false) and backup_fulls | default(none) != []
+          when: not restore_checkpoint.restored.prepared | default(false) and lookup('lossless.mysql_ha.value', 'backup_fulls') | length > 0
       rescue: *failed
 
 - name: Deploy the manager, while the source takes the writes

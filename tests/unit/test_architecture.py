@@ -151,6 +151,8 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
+    ("plugins/module_utils/migration/channel.py", "probe"): "a receiver to connect",
+    ("plugins/module_utils/witness/accounts.py", "_verify"): "the pause after a wrong password",
     ("plugins/module_utils/rejoin/self_clone.py", "excluded"): "the end of an automatic clone",
     ("plugins/module_utils/rejoin/self_clone.py", "_wait"): "the restart after a clone, or the next attempt",
     ("roles/drill/files/manager_client.py", "wait_for"): "the manager to act",

@@ -227,6 +227,8 @@ def source_codes() -> dict[str, set[str]]:
     for file, name in (
         ("consistency/findings.py", "DEFINITION_DIFFERS"),
         ("verification/definitions.py", "UNREADABLE"),
+        ("migration/obstacle.py", "UNACCEPTED"),
+        ("migration/obstacle.py", "UNCHECKED"),
     ):
         found.setdefault(_constants(file)[name], set()).add(f"plugins/module_utils/{file}")
     # ConnectFailed takes a kind, which is not a code itself: its code is connect_<kind>.

@@ -9,7 +9,8 @@ from typing import Collection, Iterator, Sequence
 from ..errors import HaError
 from ..refusal import Reason, Refusal
 
-UNFIT, UNACCEPTED, UNCHECKED = "migration_source_unfit", "migration_changes_behaviour", "migration_unchecked"
+UNACCEPTED = "migration_changes_behaviour"
+UNCHECKED = "migration_unchecked"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,7 +29,7 @@ class Obstacle:
 
     @property
     def reason(self) -> Reason:
-        code = self.code or (UNACCEPTED if self.name else UNFIT)
+        code = self.code or (UNACCEPTED if self.name else "migration_source_unfit")
         return Reason(code, self.problem, {"statements": list(self.statements), "accept": self.name}, self.fix)
 
 

@@ -84,3 +84,8 @@ argument_specs:
       - Refuses invalid values, a port in use, members without a write port or health port, and an InnoDB Cluster. Changes
         nothing.
     options: *options
+  verify:
+    short_description: Only check that the deployed endpoints work
+    description:
+      - Connects through both endpoints, and to every member. Changes nothing.
+    options: *options

@@ -6,7 +6,7 @@ argument_specs:
       - Installs Router, and runs an instance for each application under systemd, on loopback or on Unix sockets.
       - An instance is restarted when its configuration, its certificate or the program has changed. The role ends
         when every instance routes to a primary.
-    options:
+    options: &options
       router_instances:
         description:
           - The instances. Each has a C(name). Optional keys are C(port), C(bind_address), C(max_connections),
@@ -27,3 +27,8 @@ argument_specs:
         description:
           - Whether to upgrade the packages to the latest release.
         type: bool
+  install:
+    short_description: Only install MySQL Router
+    description:
+      - Needs no cluster, and starts no instance.
+    options: *options

@@ -39,4 +39,5 @@
   vars:
     __server_asked: "{{ lookup('lossless.mysql_ha.value', 'server_packages') }}"
   # apt-cache does not know the forms NAME=VERSION and NAME*.
-  when: __server_apt_offer.stdout | regex_findall('Candidate: [0-9]') | length < __server_asked | unique | reject('search', '[=*]') | list | length
+  when: >-
+    __server_apt_offer.stdout | regex_findall('Candidate: [0-9]') | length < __server_asked | unique | reject('search', '[=*]') | list | length

@@ -224,6 +224,7 @@ def test_makefile_knows_the_drills() -> None:
     assert f"WITNESS_DRILLS := {' '.join(witness.DRILLS)}\n" in makefile
     assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
         forgetful.NAME,
+        "journey",
         *overload.DRILLS,
         *operations.DRILLS,
         power.NAME,

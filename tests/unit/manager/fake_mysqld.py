@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A fake mysqld on loopback that implements the protocol subset that the manager uses, with and without TLS.
+"""A fake mysqld on loopback that implements the protocol subset that the manager uses.
 
 It uses one blocking thread per connection, for simplicity. ``Peer.columns`` is its response to the poll query; ``mute``
 withholds responses until it is cleared.
@@ -8,10 +8,13 @@ withholds responses until it is cleared.
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import socket
 import ssl
 import struct
+import subprocess
+import tempfile
 import threading
 import weakref
 from collections.abc import Sequence
@@ -113,12 +116,22 @@ def failure(errno: int, message: str, sequence: int = 1) -> bytes:
     return packet(sequence, b"\xff" + struct.pack("<H", errno) + b"#HY000" + message.encode())
 
 
+@functools.cache
+def _self_signed() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    with tempfile.TemporaryDirectory() as place:
+        command = ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=fake"]
+        subprocess.run([*command, "-keyout", "key", "-out", "cert"], cwd=place, check=True, capture_output=True)
+        context.load_cert_chain(f"{place}/cert", f"{place}/key")
+    return context
+
+
 class FakeMysqld:
     """A fake server. ``close`` simulates a killed mysqld: all connections are closed, and new ones refused."""
 
     def __init__(self, answer: Columns, *, tls: ssl.SSLContext | None = None) -> None:
         self.columns = answer
-        self.tls = tls
+        self.tls = tls or _self_signed()
         self.mute = threading.Event()
         self.greets = True
         self.error: tuple[int, str] | None = None
@@ -181,7 +194,7 @@ class FakeMysqld:
     def _converse(self, connection: socket.socket) -> None:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._talk.wait()
-        capabilities = _CAPABILITIES | (_SSL if self.tls else 0)
+        capabilities = _CAPABILITIES | _SSL
         greeting = (
             b"\x0a9.7.4\0"
             + struct.pack("<I", 7)
@@ -195,7 +208,7 @@ class FakeMysqld:
         )
         connection.sendall(packet(0, greeting))
         sequence, login = _receive(connection)
-        if self.tls is not None and len(login) == 32:
+        if len(login) == 32:
             self._connections.discard(connection)
             connection = self.tls.wrap_socket(connection, server_side=True)
             self._connections.add(connection)

@@ -698,3 +698,14 @@ def test_heartbeat_counts_are_passed_to_failover() -> None:
     story.until(DEAD_OR_ISOLATED, 4.0)
     heard = verdicts.quiet_heartbeat_counts(story.watched, story.timing)
     assert heard == {uuid_of(i): story.replicas[f"db{i}"].heartbeats for i in (2, 3)}
+
+
+@pytest.mark.parametrize(("dropped", "forgotten"), [(["db1", "db2"], False), (["db1", "db2", "db3"], True)])
+def test_term_is_forgotten_only_if_every_server_has_dropped_its_records(dropped, forgotten):
+    story = healthy_cluster()
+    answers = story.poll() | {
+        name: verdicts.PollFailure(name, story.now, story.now, FAILED, "", 1049) for name in dropped
+    }
+    watched = verdicts.record_tick(story.watched, verdicts.Tick(story.now, story.now, answers))
+    assert (watched.term is None) == forgotten
+    assert verdicts.judge(watched, story.timing).verdict == UNKNOWN

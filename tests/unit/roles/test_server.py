@@ -50,6 +50,7 @@ VALUES: dict[str, Any] = {
     "__server_sets_io_capacity": True,
     "__server_sets_binlog_size": True,
     "__server_compresses": False,
+    "__server_first_config": "/etc/mysql/my.cnf",
 }
 
 

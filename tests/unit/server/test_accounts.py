@@ -268,7 +268,7 @@ def test_correct_account_is_unchanged(on: Any, read_only: int) -> None:
 def test_wrong_password_changes_only_the_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     assert converge().changes == ("set the password",)
-    assert server.statements == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s"]
+    assert server.statements == ["ALTER USER IF EXISTS `keeper`@`%%` IDENTIFIED BY %s"]
 
 
 def changed(**given: Any) -> account_change.Converged:
@@ -279,33 +279,33 @@ def changed(**given: Any) -> account_change.Converged:
 def test_keep_old_retains_the_previous_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     assert changed(keep_old=True).changes == ("set the password",)
-    assert server.statements == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s RETAIN CURRENT PASSWORD"]
+    assert server.statements == ["ALTER USER IF EXISTS `keeper`@`%%` IDENTIFIED BY %s RETAIN CURRENT PASSWORD"]
 
 
 def test_password_that_cannot_be_retained_is_replaced(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     server.fail_on, server.errno = "RETAIN", 3894
     assert changed(keep_old=True).changes == ("set the password",)
-    assert server.statements[-1] == "ALTER USER `keeper`@`%%` IDENTIFIED BY %s"
+    assert server.statements[-1] == "ALTER USER IF EXISTS `keeper`@`%%` IDENTIFIED BY %s"
 
 
 @pytest.mark.parametrize(("keep_old", "two", "discarded"), [(False, 1, True), (False, 0, False), (True, 1, False)])
 def test_old_password_is_discarded_without_keep_old(on: Any, keep_old: bool, two: int, discarded: bool) -> None:
     server = on(Server(super_read_only=0, exists=True, two_passwords=two))
     done = changed(keep_old=keep_old)
-    assert ("ALTER USER `keeper`@`%` DISCARD OLD PASSWORD" in server.statements) is discarded
+    assert ("ALTER USER IF EXISTS `keeper`@`%` DISCARD OLD PASSWORD" in server.statements) is discarded
     assert ("discard the old password" in done.changes) is discarded
 
 
 def test_a_missing_tls_requirement_does_not_touch_the_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, ssl=""))
     assert converge(password="").changes == ("change the TLS requirement",)
-    assert server.statements == ["ALTER USER `keeper`@`%` REQUIRE SSL"]
+    assert server.statements == ["ALTER USER IF EXISTS `keeper`@`%` REQUIRE SSL"]
 
 
 # --- lockouts --------------------------------------------------------------------------------------------------------
-NEVER = "ALTER USER `keeper`@`%` PASSWORD EXPIRE NEVER"
-AGAIN = "ALTER USER `keeper`@`%%` IDENTIFIED WITH `caching_sha2_password` AS %s"
+NEVER = "ALTER USER IF EXISTS `keeper`@`%` PASSWORD EXPIRE NEVER"
+AGAIN = "ALTER USER IF EXISTS `keeper`@`%%` IDENTIFIED WITH `caching_sha2_password` AS %s"
 
 
 def test_a_new_account_never_expires(on: Any) -> None:
@@ -337,7 +337,7 @@ def test_expired_password_without_a_given_password_is_an_error(on: Any) -> None:
 def test_failed_login_locking_is_disabled(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, attempts=3))
     assert converge().changes == ("disable failed-login locking",)
-    assert server.statements == ["ALTER USER `keeper`@`%` FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0"]
+    assert server.statements == ["ALTER USER IF EXISTS `keeper`@`%` FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0"]
 
 
 def test_password_of_locked_account_is_tested_after_unlocking(on: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -350,7 +350,7 @@ def test_password_of_locked_account_is_tested_after_unlocking(on: Any, monkeypat
 
     monkeypatch.setattr(accounts, "try_password", try_password)
     assert converge().changes == ("disable failed-login locking", "set the password")
-    assert "ALTER USER `keeper`@`%%` IDENTIFIED BY %s" in server.statements
+    assert "ALTER USER IF EXISTS `keeper`@`%%` IDENTIFIED BY %s" in server.statements
 
 
 @pytest.mark.parametrize("gone", [{"clients": 0}, {"acknowledged": False}])
@@ -381,7 +381,7 @@ def test_old_password_is_not_discarded_without_semi_sync_replicas(on: Any) -> No
 def test_change_on_read_only_primary_is_pending(on: Any) -> None:
     server = on(Server(exists=True, lifetime=None, used=1))
     assert converge().pending
-    assert "ALTER USER `keeper`@`%` PASSWORD EXPIRE INTERVAL 65535 DAY" in server.statements
+    assert "ALTER USER IF EXISTS `keeper`@`%` PASSWORD EXPIRE INTERVAL 65535 DAY" in server.statements
 
 
 def test_pending_change_is_logged_in_an_order_safe_for_appliers(on: Any) -> None:

@@ -245,14 +245,14 @@ def test_disconnect_before_handshake_counts_as_refused() -> None:
         ("5.5.5-10.11.6-MariaDB", "not_supported", "MariaDB"),
         ("5.7.44-log", "not_supported", "5.7.44"),
         ("8.0.25", "not_supported", "8.0.26 and later"),
-        ("8.0.36", "login_failed", "Access denied"),
+        ("8.0.36", "tls_failed", "offers no TLS"),
     ],
 )
 def test_unsupported_server_is_detected_from_its_handshake(version: str, kind: str, says: str) -> None:
-    """It also rejects the login, which would mislead the operator into checking the password."""
+    """It also offers no TLS, which would mislead the operator into checking the certificates."""
     greeting = b"\x0a" + version.encode() + b"\0" + bytes(4) + b"12345678\0" + b"\x05\xa2\x21\x02\0\x08\0\x15"
     greeting += bytes(10) + b"123456789012\0" + b"mysql_native_password\0"
-    denied = b"\xff\x15\x04#28000Access denied"
+    received = []
 
     def packet(number: int, payload: bytes) -> bytes:
         return len(payload).to_bytes(3, "little") + bytes([number]) + payload
@@ -263,8 +263,7 @@ def test_unsupported_server_is_detected_from_its_handshake(version: str, kind: s
             client = server.accept()[0]
             with client:
                 client.sendall(packet(0, greeting))
-                client.recv(4096)
-                client.sendall(packet(2, denied))
+                received.append(client.recv(4096))
 
         thread = threading.Thread(target=greet)
         thread.start()
@@ -273,6 +272,7 @@ def test_unsupported_server_is_detected_from_its_handshake(version: str, kind: s
         thread.join()
     assert caught.value.kind == kind
     assert says in caught.value.message
+    assert received == [b""]
 
 
 def test_self_connection_is_refused_and_frees_the_port(
