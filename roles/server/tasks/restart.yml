@@ -3,6 +3,7 @@
   ansible.builtin.import_tasks: start_unit.yml
   vars:
     __server_start_state: restarted
+  any_errors_fatal: true
 
 - name: Restart | Resume replication before restarting the next server
   ansible.builtin.command:

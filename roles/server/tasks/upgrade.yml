@@ -31,6 +31,8 @@
       rescue:
         - name: Upgrade | Report why that has failed
           ansible.builtin.import_tasks: start_failed.yml
+          vars:
+            __server_start_error: "{{ ansible_failed_result.msg | default('Another host has failed.') }}"
 
     # An unpacked release has a plugin directory of its own.
     - name: Upgrade | Configure the keyring for the new release

@@ -13,21 +13,36 @@ import yaml
 SERVICE = Path(__file__).resolve().parents[3] / "roles/server/tasks/service.yml"
 
 
-def test_primary_restarts_last_although_it_is_first_in_the_inventory(tmp_path):
+def restart(tmp_path, steps, *options):
     (rolling_restart,) = (task for task in yaml.safe_load(SERVICE.read_text()) if "restart.yml" in str(task))
     states = {"db1": ("primary", True), "db2": ("replica", True), "db3": ("replica", False), "db4": ("replica", True)}
     hosts = {
         name: {"__server_status": {"answers": True, "restart": restart, "role": role, "serving": role == "primary"}}
         for name, (role, restart) in states.items()
     }
-    steps = [{"debug": {"msg": f"{step} {{{{ inventory_hostname }}}}"}} for step in ("restart", "resume")]
     play = {"hosts": "all", "gather_facts": False, "vars": {"server_restart_primary": True}, "tasks": [rolling_restart]}
     for name, content in {"hosts.yml": {"all": {"hosts": hosts}}, "restart.yml": steps, "play.yml": [play]}.items():
         (tmp_path / name).write_text(yaml.safe_dump(content))
 
     command = [Path(sys.executable).with_name("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
+    command += options
+    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
+
+
+def test_primary_restarts_last_although_it_is_first_in_the_inventory(tmp_path):
+    steps = [{"debug": {"msg": f"{step} {{{{ inventory_hostname }}}}"}} for step in ("restart", "resume")]
+    done = restart(tmp_path, steps)
 
     assert done.returncode == 0, done.stdout + done.stderr
     expected = [f"{step} {host}" for host in ("db2", "db4", "db1") for step in ("restart", "resume")]
     assert re.findall(r"\b(?:restart|resume) db\d", done.stdout) == expected
+
+
+def test_host_that_is_lost_in_its_restart_stops_the_others(tmp_path):
+    ssh = tmp_path / "ssh"
+    ssh.write_text("#!/bin/sh\nexit 255\n")
+    ssh.chmod(0o700)
+    steps = [{"import_tasks": str(SERVICE.with_name("restart.yml"))}]
+    done = restart(tmp_path, steps, "-e", f"ansible_ssh_executable={ssh} __server_unit=mysql")
+
+    assert re.findall(r"\[(db\d)\]: UNREACHABLE", done.stdout) == ["db2"], done.stdout + done.stderr
