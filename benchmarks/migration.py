@@ -25,7 +25,8 @@ from harness.paths import RESULTS
 
 NAME = "migration"
 TARGET = 5.0
-_CLIENTS, _WORKLOAD = 8, "hot_rows"
+_WORKLOAD, _CLIENTS, _RATE = "hot_rows", 8, 100
+"""Nothing throttles the source, and the cutover refuses at a rate that the members cannot follow."""
 
 
 def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
@@ -46,7 +47,8 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
     with application, sysbench.full_load(stage.hosts, migration.source, source, [_WORKLOAD]) as load:
         migration.seed()
         for name in ("cutover", "cutover_loaded") * runs:
-            loaded = load.running(source, _WORKLOAD, _CLIENTS) if name == "cutover_loaded" else contextlib.nullcontext()
+            running = load.running(source, _WORKLOAD, _CLIENTS, _RATE)
+            loaded = running if name == "cutover_loaded" else contextlib.nullcontext()
             with Watch() as watch, loaded, measured(name, SOURCE, CLUSTER):
                 migration.cut_over(mysql_ha_replicate_back=True)
             conditions.append(watch.condition)

@@ -71,14 +71,15 @@ class FullLoad:
                 raise HarnessError(f"sysbench {step} failed: {(done.stdout + done.stderr)[-500:]}")
 
     @contextmanager
-    def running(self, endpoint: Endpoint, workload: str, clients: int = CLIENTS) -> Iterator[None]:
+    def running(self, endpoint: Endpoint, workload: str, clients: int = CLIENTS, rate: int = 0) -> Iterator[None]:
         """Run a workload during the block, for an hour at most.
 
+        :param rate: transactions per second; 0 for as many as possible.
         :raises HarnessError: sysbench ended before the block did.
         """
         script, rows = WORKLOADS[workload]
         line = [*self._command(endpoint, rows or _ROWS), f"--threads={clients}", "--time=3600", "--db-ps-mode=disable"]
-        line += [str(Path(__file__).with_name("full_load.lua")), "run"]
+        line += [f"--rate={rate}", str(Path(__file__).with_name("full_load.lua")), "run"]
         environment = {**os.environ, "FULL_LOAD_SCRIPT": script}
         with (
             tempfile.TemporaryFile("w+") as log,

@@ -138,20 +138,23 @@ def catch_up(source: Session, replicas: Sequence[Session], stall: float) -> Gtid
     return gtids
 
 
-def approach(catch_up_once: Callable[[float], object]) -> None:
-    """Catch up until that takes at most a second, so that stopping the writes now costs no more.
+def approach(catch_up_once: Callable[[float], object], lag: float = _POLL_INTERVAL, stall: float = WITHIN) -> None:
+    """Catch up until that takes at most ``lag`` seconds, so that stopping the writes now costs no more.
 
-    :raises HaError: ``migration_stalled``.
+    :raises HaError: ``migration_stalled``: the lag no longer shrinks.
     """
-    deadline = Deadline(WITHIN)
+    deadline, shortest = Deadline(WITHIN), float("inf")
     while not deadline.over:
         began = time.monotonic()
-        catch_up_once(WITHIN)
-        if time.monotonic() - began <= _POLL_INTERVAL:
+        catch_up_once(stall)
+        seconds = time.monotonic() - began
+        if seconds <= lag:
             return
+        if seconds < shortest:
+            deadline, shortest = Deadline(WITHIN), seconds
     raise HaError(
         "migration_stalled",
-        f"replication stayed more than {_POLL_INTERVAL:g} s behind for {WITHIN:g} s",
+        f"replication does not keep up with the writes: it stays at least {shortest:.1f} s behind",
         next_step="Pause the batch jobs or wait for less load, and run the playbook again.",
     )
 

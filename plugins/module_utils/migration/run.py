@@ -7,6 +7,7 @@ cluster. They then replicate from the source, read-only and not yet a cluster, u
 
 from __future__ import annotations
 
+import functools
 import glob
 import os
 import shutil
@@ -23,6 +24,8 @@ from ..recovery.checkpoint_file import progress
 from ..recovery.model import SEEDED, STARTED, Checkpoint
 from . import channel, cutover, fencing, obstacle, reverse, review, rollback
 from .model import ATTACHED, INTERNAL, PREPARED, STALL, Migration, OnProgress
+
+_LAG_FOR_COMPARISON = 10.0
 
 
 def copy_source(
@@ -115,6 +118,7 @@ def replicate(migration: Migration, checkpoint: Checkpoint, on_progress: OnProgr
     if any(not each.name for each in found):
         raise obstacle.refusal(found, migration.accepted)
     with migration.connect() as source, migration.sessions() as members:
+        channel.approach(functools.partial(channel.catch_up, source, members), _LAG_FOR_COMPARISON, STALL)
         accounts = review.compare_accounts(source, members)
     names, internal = [each.name for each in migration.members], GtidSet.parse(checkpoint.restored.get(INTERNAL, ""))
     rows = review.compare_rows(migration, migration.source.name, names, on_progress, internal)

@@ -107,7 +107,7 @@ def resumption(checkpoint: Checkpoint) -> Iterator[str]:
     elif checkpoint.phase != STARTED:
         yield f"Resuming the {_operation(checkpoint)} {checkpoint.run_id}. The members have their data, and keep it."
     again = "copy the source" if checkpoint.source_cluster == MIGRATION else "restore to the same target"
-    yield (f"To {again} again, and discard what was written since, add -e mysql_ha_restore_again={checkpoint.run_id}.")
+    yield f"To {again} again, and discard what was written since, add -e mysql_ha_restore_again={checkpoint.run_id}."
 
 
 def result(checkpoint: Checkpoint, *, serving_at: float) -> dict[str, Any]:
