@@ -99,6 +99,7 @@ class Application:
                     ssl=tls,
                     connect_timeout=1,
                     read_timeout=5,
+                    write_timeout=5,  # also that of the TLS handshake
                 ) as connection,
             ):
                 began = time.time()
