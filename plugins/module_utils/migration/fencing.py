@@ -16,6 +16,7 @@ from .model import BACK, QUICKLY, WITHIN, Migration
 _LOCK_WAIT = 2
 _LOCK_TIMEOUT = 1205
 _FLAGS = """SELECT @@GLOBAL.read_only AS read_only, @@GLOBAL.super_read_only AS super_read_only,
+    @@GLOBAL.offline_mode AS offline_mode,
     (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME = 'super_read_only')
     AS persisted"""
 
@@ -59,11 +60,12 @@ def unfence(server: Session, before: Mapping[str, Any]) -> None:
 
 
 def writable_members(migration: Migration) -> tuple[list[str], list[str]]:
-    """Return the members that are writable, and those that are unreachable."""
+    """Return the members that take writes, and those that are unreachable."""
     with migration.pool() as pool:
         flags = pool.on_each([each.name for each in migration.members], read_flags, within=QUICKLY)
     answered = {name: found for name, found in flags.items() if isinstance(found, dict)}
-    return [name for name, found in answered.items() if not found["read_only"]], sorted(flags.keys() - answered.keys())
+    writable = [name for name, found in answered.items() if not (found["read_only"] or found["offline_mode"])]
+    return writable, sorted(flags.keys() - answered.keys())
 
 
 def describe_writes(migration: Migration) -> str:

@@ -92,7 +92,7 @@ def _close_cluster(migration: Migration, checkpoint: Checkpoint, pool: Members, 
         cluster.stop_writes()
         reach("migration:stopped")
         # Replication has marked the source's events as disabled.
-        events = [*checkpoint.restored.get(EVENTS, ()), *scheduled_events.read_enabled(cluster.primary, within=WITHIN)]
+        events = [*checkpoint.restored.get(EVENTS, ()), *cluster.enabled_events()]
         numbers = {"term": term.term, "revision": term.revision} if term else {}
         checkpoint = migration.record(checkpoint, {EVENTS: events}, **numbers)
         locks.check()
@@ -121,6 +121,16 @@ class _Cluster:
         self.primary = pool.session(_primary(self.observation).name)
         self.internal = GtidSet.parse(checkpoint.restored.get(INTERNAL, ""))
         self._servers = [each for each in self.observation.states.values() if not each.witness]
+        self._login = dataclasses.replace(migration.login, ca=migration.admin.ca)
+
+    def _group_peers(self) -> list[Session]:
+        """Return the other members of a dissolved group. They have no channel, and any may have been its primary."""
+        names = [] if self._migration.desired else [each.name for each in self._servers]
+        return [self._pool.session(name) for name in names if name != self.primary.name]
+
+    def enabled_events(self) -> list[tuple[str, str]]:
+        servers = (self.primary, *self._group_peers())
+        return sorted({event for each in servers for event in scheduled_events.read_enabled(each, within=WITHIN)})
 
     def require_reachable(self) -> None:
         """Refuse while a database server could keep its membership record, and become the primary later."""
@@ -136,9 +146,8 @@ class _Cluster:
         gtids = GtidSet.parse(executed(self.primary, within=WITHIN))
         lacking = gtids - GtidSet.parse(executed(self._source, within=WITHIN)) - self.internal
         if lacking:
-            member, login = self._pool.member(self.primary.name), self._migration.login
-            login = dataclasses.replace(login, ca=self._migration.admin.ca)
-            session = Session.connect(member.name, member.host, member.replication_port, login, within=QUICKLY)
+            member = self._pool.member(self.primary.name)
+            session = Session.connect(member.name, member.host, member.replication_port, self._login, within=QUICKLY)
             with contextlib.closing(session):
                 if write := find_application_write(session, lacking):
                     raise HaError(
@@ -190,6 +199,10 @@ class _Cluster:
 
     def dissolve(self) -> None:
         """Drop the membership records on all servers, and end the replication between them."""
+        peers = self._group_peers()
+        for each in peers:
+            channel.detach(each)
+            channel.attach(each, self._pool.member(self.primary.name), dataclasses.replace(self._login, ca=""))
         semi_sync.disable_source(self.primary, within=WITHIN)
         if self.primary.query(
             "SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s", (SCHEMA,), within=WITHIN
@@ -198,12 +211,14 @@ class _Cluster:
             self.primary.execute(f"DROP DATABASE IF EXISTS {SCHEMA}", within=WITHIN)
             self.primary.execute("SET GLOBAL super_read_only = ON", within=WITHIN)
         reach("migration:dropped")
+        channel.catch_up(self.primary, peers, WITHIN)
         self._catch_up(WITHIN)
         for state in self.observation.states.values():
             session = self._pool.session(state.name)
             if state.witness:
                 receivers.reset(session, receivers.no_errant, within=WITHIN)
                 continue
+            channel.detach(session)
             channel.detach(session, "")
             semi_sync.set_acknowledge(session, False, within=WITHIN)
             receivers.release_sidecar(self._pool, state, receivers.no_errant, within=WITHIN)
