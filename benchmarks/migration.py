@@ -49,7 +49,7 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
         for name in ("cutover", "cutover_loaded") * runs:
             running = load.running(source, _WORKLOAD, _CLIENTS, _RATE)
             loaded = running if name == "cutover_loaded" else contextlib.nullcontext()
-            with Watch() as watch, loaded, measured(name, SOURCE, CLUSTER):
+            with loaded, Watch() as watch, measured(name, SOURCE, CLUSTER):
                 migration.cut_over(mysql_ha_replicate_back=True)
             conditions.append(watch.condition)
             with measured("switchover", CLUSTER):

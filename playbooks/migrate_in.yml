@@ -341,7 +341,7 @@
       rescue: *failed
 
 - name: Report the result, while the cluster takes the writes
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'control') | first }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'control')[:1] }}"
   gather_facts: false
   any_errors_fatal: true
   tags: [mysql_ha_cut_over]

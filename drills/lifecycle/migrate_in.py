@@ -103,7 +103,7 @@ def _killed_rollbacks(stage: Stage, migration: Migration) -> Iterator[Check]:
 
     # The source must follow a failover, and the loss of the member that it replicates from.
     query = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status"
-    followed = next(name for name, uuid in servers.uuids().items() if uuid == stage.hosts.sql(migration.source, query))
+    (followed,) = (name for name, uuid in servers.uuids().items() if uuid == stage.hosts.sql(migration.source, query))
     for name in (followed, servers.primary()):
         stage.manager().ready(servers.primary())
         stage.hosts.kill(name)

@@ -10,7 +10,8 @@
       offered: >-
         {{ ['true'] if restore_inspected.host.version or server_install_from != 'distribution'
            else ['apt-cache', 'show', '--no-all-versions', 'mysql-server'] if ansible_facts.os_family == 'Debian'
-           else ['dnf', '--quiet', 'repoquery', '--latest-limit=1', '--queryformat=Version: %{version}'] + lookup('lossless.mysql_ha.value', 'server_packages') }}
+           else ['dnf', '--quiet', 'repoquery', '--latest-limit=1', '--queryformat=Version: %{version}']
+                + lookup('lossless.mysql_ha.value', 'server_packages') }}
   register: migration_host
 
 - name: Describe the server

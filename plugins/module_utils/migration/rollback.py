@@ -70,7 +70,7 @@ def roll_back(migration: Migration, checkpoint: Checkpoint) -> Checkpoint:
         names = [each.name for each in migration.members]
         pool.on_each(names, lambda each: channel.attach_member(each, migration.source, migration.login), within=QUICKLY)
         fencing.unfence(source, flags)
-        events = [(schema, name) for schema, name in checkpoint.restored.get(EVENTS, ())]
+        events = [(each[0], each[1]) for each in checkpoint.restored.get(EVENTS, ())]
         _enabled, failures = scheduled_events.enable_named(source, events, within=WITHIN)
         if failures:
             raise HaError("sql_error", "; ".join(failures), next_step="Enable them on the source, and run this again.")
