@@ -149,7 +149,7 @@ class ClientSession:
             raise _Refused(_FAILED, error.message) from error
         except OSError as error:
             raise _Refused(_FAILED, f"cannot write to {witness.config.directory}: {error.strerror}") from error
-        except (AttributeError, TypeError, ValueError) as error:
+        except (AttributeError, RecursionError, TypeError, ValueError) as error:
             raise _Refused(_FAILED, f"invalid options for WITNESS {verb}") from error
         return {"status": json.dumps(witness.status())}
 
@@ -158,7 +158,7 @@ class ClientSession:
         return None
 
     def set_variables(self, assignments: str) -> Row:
-        timeout = re.search(r"\bwait_timeout = (\d+)", assignments)
+        timeout = re.search(r"\bwait_timeout = (\d{1,8})", assignments)
         self._idle_timeout = float(max(int(timeout[1]), 1)) if timeout else self._idle_timeout
         return None
 

@@ -30,7 +30,7 @@ QUERIES = (
     (accounts.KEEPER, b"""SET @%s = '{"term": 1}'""" % client_session.out_of_band_heartbeat.VARIABLE.encode()),
 )
 WORDS = (b"9", b"[", b"{", b"'", b"\\", b'"', b";\n", b"\0", b"\xff", b"a", b"\\\\ud800")
-FOUND = ()
+FOUND = (1416, 16850)
 """Seeds that have crashed a session."""
 
 
