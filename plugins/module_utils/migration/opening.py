@@ -16,6 +16,7 @@ from ..replication.run import converge
 from ..replication.situation import DesiredState, Primary, Situation, account_of, apply_out_of_service
 from ..server.session import Login
 from ..server.state import NoAnswer
+from ..topology.observe import Members
 from . import channel
 from .model import QUICKLY, WITHIN, Migration
 
@@ -27,6 +28,26 @@ def _converge(migration: Migration, desired: DesiredState, checkpoint: Checkpoin
     options = dataclasses.replace(migration.options, statement=QUICKLY, connect=QUICKLY, stall=QUICKLY)
     desired = dataclasses.replace(desired, primary=checkpoint.primary)
     return converge(desired.members, migration.admin, desired, options, cluster=checkpoint.cluster, decide=decide).after
+
+
+def reset_witnesses(pool: Members) -> None:
+    """Let witnesses and sidecars forget an earlier cluster of these hosts. They archive its transactions.
+
+    :raises HaError: a database server is, or may be, in a cluster.
+    """
+    observation = pool.observe([each.name for each in pool.members], within=QUICKLY)
+    if observation.silent:
+        message = "; ".join(each.message for each in observation.silent.values())
+        raise HaError("member_does_not_answer", message, next_step=observation.next_step)
+    servers = [each for each in observation.states.values() if not each.witness]
+    if any(each.term for each in servers):
+        message = "the members already have a membership record"
+        raise HaError("migration_differs", message, next_step="Start over (docs/migrate-in.md).")
+    for name, state in observation.states.items():
+        if isinstance(state.sidecar, NoAnswer):
+            raise receivers.sidecar_unreachable(name, state.sidecar)
+        if session := pool.session(name) if state.witness else pool.sidecar(name):
+            receivers.reset(session, lambda received: received - servers[0].executed, within=WITHIN)
 
 
 def check(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -> None:
@@ -41,19 +62,15 @@ def check(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -
         reasons = [each for each in found if each.code not in _GONE_AT_THE_CUTOVER]
         return Refusal.of(reasons) if reasons else Settled(first.name)
 
+    with migration.pool() as pool:
+        reset_witnesses(pool)
     observation = _converge(migration, desired, checkpoint, decide).observation
-    if observation.term:
-        message = "the members already have a membership record"
-        raise HaError("migration_differs", message, next_step="Start over (docs/migrate-in.md).")
     primary, password = observation.states[checkpoint.primary], migration.options.replication_password
     with migration.pool() as pool:
         for name in observation.states:
             state, session = pool.read(name, within=WITHIN), pool.session(name)
             link = receivers.Link(pool.member(primary.name), account_of(desired, state), password, desired.ca)
-            if isinstance(state.sidecar, NoAnswer):
-                raise receivers.sidecar_unreachable(name, state.sidecar)
             if state.witness:
-                receivers.reset(session, lambda received: received - primary.executed, within=WITHIN)
                 try:
                     receivers.repoint_member(pool, state, link, acknowledge=False, base=primary.executed, within=WITHIN)
                     repoint.wait_connected(session, primary.server_uuid, within=migration.options.connect)

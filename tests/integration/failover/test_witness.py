@@ -14,9 +14,11 @@ import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration.opening import reset_witnesses
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness as client
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import accounts, service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness.catch_up import parse_owned
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness.checkpoint import CheckpointFile
@@ -235,3 +237,17 @@ def test_witness_resumes_after_the_repair_of_an_unlogged_import(witnessed):
     eventually(lambda: executed(s1) <= witness.state().received)
     s1.kill()
     assert failover(mode="emergency").get("zero_loss") == "proven"
+
+
+def test_migration_resets_a_witness_only_if_its_cluster_is_gone(witnessed):
+    cluster, _failover, witness = witnessed()
+    eventually(lambda: witness.state().term)
+    members = (*cluster.members(), witness.member)
+    with contextlib.closing(Members(members, cluster.login, connect_within=10, witnesses=True)) as pool:
+        with pytest.raises(HaError, match="already have a membership record"):
+            reset_witnesses(pool)
+        assert witness.state().receiver.state == ON
+        for each in cluster.servers:
+            each.sql("SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0", "DROP DATABASE lossless_ha")
+        reset_witnesses(pool)
+    assert witness.state().term is None and not witness.state().received
