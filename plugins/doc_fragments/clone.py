@@ -21,14 +21,15 @@ options:
     type: str
   clone_timeout:
     description:
-      - Timeout in seconds for the copy. When it expires the module fails but the clone continues; run the module again
-        to wait for it.
+      - Seconds for which the copy may make no progress. The module then fails but the clone continues; run the module
+        again to wait for it.
     type: float
     default: 86400.0
   restart_timeout:
     description:
       - Timeout in seconds for the recipient to become reachable after its restart or a lost connection. If no
         supervisor restarts its mysqld, start it manually within this time.
+      - The recovery after a complete copy gets as much more time as the copy took.
     type: float
     default: 300.0
 """

@@ -319,6 +319,7 @@ def follow(
     :param name: the recipient's name.
     :param connect: returns a connection to the recipient.
     :param statement: the CLONE statement, if this process issued it.
+    :param clone_within: seconds without progress.
     :param should_pause: called with the progress and the seconds spent in this call; when it returns true, this
         function returns the state to resume from.
     :param progress: called on each poll; may raise to abort.
@@ -387,7 +388,7 @@ class _Monitor:
         self._handed_over = earlier.handed_over
         at = self.started - gap
         samples = ((at - earlier.measured, earlier.measured_data), (at, earlier.data))
-        self.meter = Meter(samples, at - earlier.still) if earlier.data else Meter()
+        self.meter = Meter(samples, at - earlier.still) if earlier.data or earlier.still else Meter()
 
     def checkpoint(self, now: float) -> MonitorState:
         """Return the monitoring state for the next process."""
@@ -436,11 +437,11 @@ class _Monitor:
             self._dead_since = now
         elif now - self._dead_since > GRACE:
             raise self._failed(session, seen if ours else Progress(), None)
-        if now - self._first > self.clone_within:
+        if (self.meter.still_for(now) if ours else now - self._first) > self.clone_within:
             raise HaError(
                 "clone_timed_out",
-                f"{self.name}: the clone from {self.begun.donor} did not finish within {self.clone_within:g} s and is"
-                " still running",
+                f"{self.name}: the clone from {self.begun.donor} has made no progress for {self.clone_within:g} s"
+                " and is still running",
                 evidence={"member": self.name, "clone": self.seen.as_result()},
                 next_step="Run again with a higher clone_timeout to wait for it, or abort it with KILL QUERY on its"
                 " connection on that server.",
@@ -455,13 +456,15 @@ class _Monitor:
         restart_loop.check(error)
         if self._away_since is None:
             self._away_since = now
-        if now - self._away_since < self.restart_within:
+        # No progress can be seen of the recovery. Like the copy, it grows with the tables and the write rate.
+        recovery = self._away_since - self._first if self.handed_over and not self.unsupervised else 0.0
+        if now - self._away_since < self.restart_within + recovery:
             return
         if self.unsupervised:
             raise no_supervisor(self.name, self.begun.donor)
         raise HaError(
             "not_back_after_clone",
-            f"{self.name} did not come back within {self.restart_within:g} s after it was cloned"
+            f"{self.name} did not come back within {self.restart_within + recovery:.0f} s after it was cloned"
             if self.handed_over
             else f"{self.name} has been unreachable for {self.restart_within:g} s; the clone may still be running",
             evidence={"member": self.name, "last": error.message, "clone": self.seen.as_result()},

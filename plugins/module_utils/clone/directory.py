@@ -30,7 +30,7 @@ from .progress import Progress
 class Request:
     """A local clone request. ``path``: the directory to create.
 
-    Timeouts in seconds: ``within`` for one statement, ``clone_within`` for the copy. For ``pause_after`` and
+    Timeouts in seconds: ``within`` for one statement, ``clone_within`` without progress. For ``pause_after`` and
     ``under_way``, see ``replication/seed.py``.
     """
 

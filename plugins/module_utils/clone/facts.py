@@ -9,7 +9,7 @@ from typing import Callable, Optional
 
 from ..errors import HaError
 from ..server import accounts, keyring
-from ..server.deadline import Deadline
+from ..server.deadline import Deadline, StallTimeout
 from ..server.read import ACTIVE_PLUGINS
 from ..server.schema import SCHEMA
 from ..server.session import Login, Session, StatementFailed
@@ -96,14 +96,15 @@ def read_clone_facts(
     :param free: free bytes in its data directory, if known. Otherwise they are measured, if this is the server's host.
     :raises StatementFailed: see ``Session.query``.
     """
+    size = session.one(_SIZE, within=StallTimeout(within))
+    tables = session.one(_TABLES, within=StallTimeout(within))
+    not_innodb = session.query(_NOT_INNODB, within=StallTimeout(within))
     deadline = Deadline(within)
     names = (*MATCHING_VARIABLES, "max_allowed_packet", "mysqlx_port", "datadir", "server_uuid")
     placeholders = ", ".join(["%s"] * len(names))
     rows = session.query(_VARIABLES.format(names=placeholders), names, within=deadline.left)
     variables = {str(row["name"]): str(row["value"]) for row in rows}
     plugins = frozenset(str(row["name"]) for row in session.query(ACTIVE_PLUGINS, within=deadline.left))
-    size = session.one(_SIZE, within=deadline.left)
-    tables = session.one(_TABLES, within=deadline.left)
     threads = session.query(_THREADS, within=deadline.left)
     progress = read_progress(session, within=deadline.left)
     alive = is_alive(session, progress, within=deadline.left)
@@ -113,7 +114,7 @@ def read_clone_facts(
         installed=_installed(session, deadline.left),
         data=int(size["data"]),
         user_tables=int(tables["user_tables"]),
-        not_innodb=tuple(str(row["name"]) for row in session.query(_NOT_INNODB, within=deadline.left)),
+        not_innodb=tuple(str(row["name"]) for row in not_innodb),
         encrypted=int(size["encrypted"]),
         keyring=bool(tables["keyrings"]),
         is_donor=any(str(row["command"]).lower().startswith("clone") for row in threads),

@@ -5,13 +5,14 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import math
 import time
 from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server.accounts import METADATA
-from ..server.deadline import Deadline
+from ..server.deadline import Deadline, StallTimeout
 from ..server.pool import Pool, no_answer
 from ..server.read import read_log, read_state
 from ..server.schema import SCHEMA
@@ -130,7 +131,7 @@ def snapshot(
         moving = [name for name, each in nodes.items() if each.active or each.server.writable]
         poll(moving, functools.partial(node, within=within), within)
     if more:
-        poll(list(nodes), lambda session: more(session, nodes[session.name]), TABLES_WITHIN)
+        poll(list(nodes), lambda session: more(session, nodes[session.name]), math.inf)
     return Snapshot(cluster, members.members, nodes, silent)
 
 
@@ -153,15 +154,13 @@ _AUTO_INCREMENT = f"{_MARKED} AND EXTRA = 'auto_increment'"
 
 def with_tables(session: Session, known: Node) -> Node:
     """Add the application tables that the account can see."""
-    deadline = Deadline(TABLES_WITHIN)
+    within = StallTimeout(TABLES_WITHIN)
 
     def names(sql: str) -> tuple[str, ...]:
-        return tuple(sorted({row["name"] for row in session.query(sql, within=deadline.left)}))
+        return tuple(sorted({row["name"] for row in session.query(sql, within=within)}))
 
-    session.execute(
-        "/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema = ON */", within=deadline.left
-    )
-    engines = {row["name"]: row["engine"] for row in session.query(_TABLES, within=deadline.left) if row["engine"]}
+    session.execute("/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema = ON */", within=within)
+    engines = {row["name"]: row["engine"] for row in session.query(_TABLES, within=within) if row["engine"]}
     fit = {name for name in names(_PRIMARY) if engines.get(name) == "InnoDB"}
     keyed = set(names(_KEYED))
     if keyed - fit:

@@ -11,6 +11,7 @@ from ..backup import programs
 from ..backup.full.fallback_dump import FLOAT_COLUMNS
 from ..housekeeping.facts import BYPASS_FENCING
 from ..server import keyring, schema
+from ..server.deadline import StallTimeout
 from ..server.dialect import version_tuple
 from ..server.local import normal
 from ..server.read import ACTIVE_PLUGINS, read_log
@@ -158,7 +159,7 @@ def _table(row: Mapping[str, Any]) -> str:
 
 
 def _tables(session: Session) -> dict[str, list[str]]:
-    rows = session.query(UNFIT_TABLES, within=STALL)
+    rows = session.query(UNFIT_TABLES, within=StallTimeout(STALL))
     return {
         "not_innodb": [_table(row) for row in rows if row["engine"] != "InnoDB"],
         "without_primary_key": [_table(row) for row in rows if row["keyless"]],
@@ -166,9 +167,9 @@ def _tables(session: Session) -> dict[str, list[str]]:
 
 
 def _rounded_by_mysqldump(session: Session) -> list[str]:
-    columns = [(_table(row), identifier(row["name"])) for row in session.query(_FLOATS, within=STALL)]
+    columns = [(_table(row), identifier(row["name"])) for row in session.query(_FLOATS, within=StallTimeout(STALL))]
     rounded = "SELECT 1 FROM {0} WHERE {1} <> CAST(CAST({1} AS CHAR) AS FLOAT) LIMIT 1"
-    return [".".join(each) for each in columns if session.query(rounded.format(*each), within=STALL)]
+    return [".".join(each) for each in columns if session.query(rounded.format(*each), within=StallTimeout(STALL))]
 
 
 def _filters(session: Session) -> list[str]:

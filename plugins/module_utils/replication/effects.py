@@ -35,7 +35,7 @@ class ExecutionOptions:
     """The passwords (secrets) and timeouts, in seconds, with which steps are executed.
 
     ``statement``: for one statement. ``connect``: for a receiver to connect. ``stall``: for a receiver or applier that
-    makes no progress. ``clone_within``: for the clone itself. ``restart``: for a cloned server to restart.
+    makes no progress. ``clone_within``: likewise for a clone. ``restart``: for a cloned server to restart.
     ``receive_within``: for the whole wait until a replica has received a GTID set.
     """
 
@@ -46,7 +46,7 @@ class ExecutionOptions:
     stall: float = 60.0
     clone_within: float = 86400.0
     restart: float = 300.0
-    receive_within: float = 86400.0
+    receive_within: float = float("inf")
 
     @classmethod
     def of(cls, options: Mapping[str, Any], clone: Optional[CloneLogin] = None) -> ExecutionOptions:

@@ -10,7 +10,7 @@ from ..clone.facts import is_alive, read_progress
 from ..clone.plan import emptied_by_failed_clone
 from ..clone.progress import LOCAL
 from ..server import schema, witness
-from ..server.deadline import Deadline
+from ..server.deadline import Deadline, StallTimeout
 from ..server.read import read_log
 from ..server.schema import IS_OUTDATED, SCHEMA, TABLES
 from ..server.session import KNOWS_WITNESSES, PROGRAM, Session, StatementFailed
@@ -66,9 +66,9 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         return ServerFacts(
             another_password=witness.execute(session, witness.STATUS, within=within, **options)["another_password"]
         )
+    unfit = read_tables(session, within=within) if tables else UnfitTables()
+    counts = session.one(_COUNTS, within=StallTimeout(within))
     deadline = Deadline(within)
-    unfit = read_tables(session, within=deadline.left) if tables else UnfitTables()
-    counts = session.one(_COUNTS, within=deadline.left)
     accounts = session.query(_ACCOUNTS, (prefix, prefix), within=deadline.left)
     dumps = session.query(DUMP_THREADS, (prefix, prefix), within=deadline.left)
     clone = read_progress(session, within=deadline.left)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import math
 import os
 import socket
 import time
@@ -266,7 +267,9 @@ class _SituationReader:
                 return found
             return dataclasses.replace(found, outdated_services=read_outdated_services(session, within=within))
 
-        outcome = self.pool.on_each(list(observation.states), facts, within=self._options.statement * 1.5)
+        # Listing the tables takes as long as it makes progress.
+        total = math.inf if self._tables else self._options.statement * 1.5
+        outcome = self.pool.on_each(list(observation.states), facts, within=total)
         read: dict[str, ServerFacts] = {}
         for name, result in outcome.items():
             if isinstance(result, HaError):

@@ -18,6 +18,10 @@ class RemainingTime(float):
         return left
 
 
+class StallTimeout(float):
+    """The timeout of a statement whose work grows with the data: seconds without progress. See ``stall_watch``."""
+
+
 def total_timeout(within: float) -> float:
     """Return the total timeout in seconds that ``within`` is part of."""
     return within.whole if isinstance(within, RemainingTime) else within

@@ -6,6 +6,7 @@ from __future__ import annotations
 import concurrent.futures
 import dataclasses
 import functools
+import math
 import threading
 import time
 from typing import Any, Callable, Iterable, Mapping, Optional, Sequence, TypeVar
@@ -24,7 +25,7 @@ def in_parallel(work: Mapping[str, Callable[[], Result]], *, within: float) -> d
         exception is a bug and is re-raised.
     """
     futures = {name: in_background(function, f"member-{name}") for name, function in work.items()}
-    concurrent.futures.wait(futures.values(), timeout=within)
+    concurrent.futures.wait(futures.values(), timeout=None if math.isinf(within) else within)
     outcome: dict[str, Result | HaError | None] = {}
     for name, future in futures.items():
         if not future.done():

@@ -22,8 +22,8 @@ from contextlib import contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import dialect, session_variables, tls
-from .deadline import Deadline, total_timeout
+from . import dialect, session_variables, stall_watch, tls
+from .deadline import Deadline, StallTimeout, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
 
 try:
@@ -233,6 +233,7 @@ class Session:
         self._batches = batches
         self._connection = connection
         self._statement_lock = threading.Lock()
+        self._connect_again: Optional[Callable[[], Session]] = None
         self.name = name
         self.version = version
         self.dialect: Optional[dialect.Dialect] = None
@@ -324,6 +325,7 @@ class Session:
                 next_step=NEXT_STEP[kind],
             ) from error
         session = cls(connection, name, str(connection.get_server_info()), batches)  # type: ignore[no-untyped-call]
+        session._connect_again = lambda: cls.connect(name, host, port, login, within=float(within), context=context)
         try:
             problem = dialect.unsupported(session.version, "")
             if problem:
@@ -360,7 +362,7 @@ class Session:
         """Run one statement and return its rows, with JSON-compatible values.
 
         :param within: seconds from sending the statement until the connection is closed. The same limit applies to the
-            wait for another thread's statement.
+            wait for another thread's statement. A ``StallTimeout`` starts again whenever the statement makes progress.
         :param secret: the bound values contain a secret, so the server's error message, which may quote the statement,
             is suppressed.
         :raises StatementFailed: ``sql_error`` with ``errno``; ``deadline_exceeded`` or ``connection_lost`` if there is
@@ -438,9 +440,16 @@ class Session:
                 next_step="Check the server's status again.",
             )
         try:
-            yield
+            if self._connect_again is not None and self._is_watched(within):
+                with stall_watch.watched(self._ready(within).thread_id(), within, self._connect_again, self.abort):
+                    yield
+            else:
+                yield
         finally:
             self._statement_lock.release()
+
+    def _is_watched(self, within: float) -> bool:
+        return isinstance(within, StallTimeout) and self._connect_again is not None
 
     def when_idle(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Optional[list[Row]]:
         """Run a query like ``query``; if another thread is using the connection, send nothing and return ``None``."""
@@ -463,7 +472,7 @@ class Session:
                 next_step="Check the server's status again before making any change.",
             )
         # PyMySQL accepts timeouts only at connect time, but reads these attributes before every packet.
-        connection._read_timeout = max(within, 0.001)
+        connection._read_timeout = None if self._is_watched(within) else max(within, 0.001)
         connection._write_timeout = max(within, 0.001)
         return connection
 
@@ -490,6 +499,8 @@ class Session:
                 if row is None:
                     break
                 take(row)
+                if self._is_watched(within):
+                    continue
                 # The read timeout applies to each packet, so enforce the overall deadline here.
                 left = within - (time.monotonic() - started)
                 if left <= 0:

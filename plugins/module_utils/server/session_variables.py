@@ -13,6 +13,8 @@ from typing import Any, Mapping
 
 WAIT_TIMEOUT = 28800
 """Idle timeout in seconds. It is long because a run keeps its connections open while a server is cloned."""
+LONGEST_WAIT_TIMEOUT = 31_536_000
+"""For a connection that is idle while a whole server is dumped or loaded."""
 
 VARIABLES: Mapping[str, Any] = {
     # A statement that returned is committed. The keeper's lease and a term's first membership record depend on this.

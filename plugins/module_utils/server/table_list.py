@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from .deadline import StallTimeout
 from .schema import SCHEMA
 from .session import Session
 from .unfit_tables import UnfitTables
@@ -20,7 +21,7 @@ UNFIT_TABLES = f"""SELECT t.TABLE_SCHEMA AS s, t.TABLE_NAME AS t, t.ENGINE AS en
 
 def read_tables(session: Session, *, within: float) -> UnfitTables:
     session.execute("SET SESSION information_schema_stats_expiry = 0", within=within)
-    unfit = session.query(UNFIT_TABLES, within=within)
+    unfit = session.query(UNFIT_TABLES, within=StallTimeout(within))
     return UnfitTables(
         without_primary_key={f"{row['s']}.{row['t']}": int(row["n"] or 0) for row in unfit if row["keyless"]},
         not_innodb=tuple(f"{row['s']}.{row['t']} ({row['engine']})" for row in unfit if row["engine"] != "InnoDB"),

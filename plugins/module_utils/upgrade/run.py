@@ -9,6 +9,7 @@ from typing import Any, Collection, Iterable, Mapping, Optional, Sequence
 
 from ..backup import definitions
 from ..refusal import Refusal
+from ..server.deadline import StallTimeout
 from ..server.dialect import version_tuple
 from ..server.read import ACTIVE_PLUGINS
 from ..server.session import Login, Session
@@ -86,7 +87,7 @@ def read_facts(session: Session, options: Sequence[str], *, as_primary: bool = F
     """Read the server's configuration. Definitions are replicated, so most are read only on the primary."""
 
     def names(statement: str) -> list[str]:
-        return [str(row["name"]) for row in session.query(statement, within=_WITHIN)]
+        return [str(row["name"]) for row in session.query(statement, within=StallTimeout(_WITHIN))]
 
     server = session.one("SELECT @@innodb_fast_shutdown AS fast, @@read_only AS read_only", within=_WITHIN)
     accounts = {str(row["name"]): str(row["plugin"]) for row in session.query(_ACCOUNTS, within=_WITHIN)}
@@ -101,7 +102,9 @@ def read_facts(session: Session, options: Sequence[str], *, as_primary: bool = F
         float_counters=names(_FLOAT_COUNTERS),
         prefix_partitions=names(_PREFIX_PARTITIONS),
         spatial_indexes=names(_SPATIAL_INDEXES),
-        partition_dates={row["name"]: row["bounds"] for row in session.query(_PARTITION_DATES, within=_WITHIN)},
+        partition_dates={
+            row["name"]: row["bounds"] for row in session.query(_PARTITION_DATES, within=StallTimeout(_WITHIN))
+        },
         definitions=[
             Definition(
                 each.title, each.statement.decode(errors="replace"), each.sql_mode, each.kind == definitions.TABLE
@@ -113,10 +116,10 @@ def read_facts(session: Session, options: Sequence[str], *, as_primary: bool = F
 
 def _find_nonstandard_keys(session: Session) -> list[str]:
     """Return the foreign keys whose parent table exists, and has no unique key of exactly the referenced columns."""
-    foreign_keys = _group_columns(session.query(_FOREIGN_KEYS, within=_WITHIN))
+    foreign_keys = _group_columns(session.query(_FOREIGN_KEYS, within=StallTimeout(_WITHIN)))
     if not foreign_keys:
         return []
-    indexes = session.query(_INDEXES, within=_WITHIN)
+    indexes = session.query(_INDEXES, within=StallTimeout(_WITHIN))
     parents = {(row["parent_schema"], row["parent"]) for row in indexes}
     unique_keys = _group_columns(row for row in indexes if not row["non_unique"])
     unique = {(schema, table, columns) for (schema, table, _name), columns in unique_keys.items()}

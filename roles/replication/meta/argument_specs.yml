@@ -171,7 +171,7 @@ argument_specs:
         type: float
       replication_clone_timeout:
         description:
-          - The timeout for cloning one server, in seconds.
+          - The seconds for which a clone may make no progress.
         type: float
       replication_restart_timeout:
         description:
@@ -346,7 +346,7 @@ argument_specs:
         type: float
       replication_clone_timeout:
         description:
-          - The timeout for cloning one server, in seconds.
+          - The seconds for which a clone may make no progress.
         type: float
       replication_restart_timeout:
         description:
