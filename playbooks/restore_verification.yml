@@ -1,5 +1,5 @@
 ---
-# Verifies a backup: restores it on the backup host, compares every row with the live primary, and removes the copy.
+# Verifies a backup: restores it on the backup host, compares every row with the live cluster, and removes the copy.
 # Does not change the cluster. The play fails unless the verdict is pass.
 #   -e mysql_ha_verify_backup=20261223T011500Z-clone    verify that backup; by default the backup methods take turns
 - name: Load the inventory variables

@@ -5,11 +5,10 @@
     verified_unit: "lossless-mysql-ha-verification@{{ verified_backup }}.service"
     verified_reports: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') | dirname }}/reports"
 
-- name: Show how to follow the progress
+- name: Report what check mode cannot predict
   ansible.builtin.debug:
-    msg: >-
-      {{ 'NOT CHECKED: check mode verifies no backup.' if ansible_check_mode
-         else 'To follow the progress, run on ' ~ inventory_hostname ~ ': journalctl -fu ' ~ verified_unit }}
+    msg: "NOT CHECKED: check mode verifies no backup."
+  when: ansible_check_mode
 
 - name: Run the verification, except in check mode
   when: not ansible_check_mode
@@ -17,13 +16,13 @@
     # Use the timer's unit, so that manual and scheduled runs are identical and a long restore needs no lasting
     # connection.
     - name: Restore, compare and remove the copy
-      ansible.builtin.command:
-        argv: [systemctl, start, "{{ verified_unit }}"]
-      async: 604800
-      poll: 5
+      lossless.mysql_ha.mysql_backup_unit:
+        job: verification
+        name: "{{ verified_backup }}"
+        directory: "{{ backup_directory | default(lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory')) }}"
+        progress_every: 15
       register: verification_ended
       changed_when: false
-      failed_when: false
 
     - name: Read the exit status of the unit
       ansible.builtin.command:
@@ -36,7 +35,7 @@
         argv: [journalctl, "--unit={{ verified_unit }}", --output=cat, --lines=12, --no-pager]
       register: verification_said
       changed_when: false
-      when: verification_ended.rc != 0
+      when: verification_ended.status != 0
 
     - name: Find the reports, if the run reached a verdict
       ansible.builtin.find:
@@ -57,8 +56,8 @@
 
     - name: Fail unless the verdict is pass
       ansible.builtin.assert:
-        that: verification_ended.rc == 0
+        that: verification_ended.status == 0
         fail_msg: >-
-          {{ (verification_said.stdout_lines | default([])) | join(' ') }} {{ verification_ended.stderr | default('') }}
-          {{ 'Run the playbook lossless.mysql_ha.backup first.' if verification_ended.rc == 5 else '' }}
-        success_msg: The backup was restored and matches the primary. See {{ mysql_ha_reports }}.
+          {{ (verification_said.stdout_lines | default([])) | join(' ') }} {{ verification_ended.message }}
+          {{ 'Run the playbook lossless.mysql_ha.backup first.' if verification_ended.status == 5 else '' }}
+        success_msg: The backup was restored and matches the cluster. See {{ mysql_ha_reports }}.

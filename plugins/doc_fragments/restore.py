@@ -25,7 +25,8 @@ options:
     type: path
   workers:
     description:
-      - Number of reader threads and of applier threads.
+      - Number of threads that load a dump and apply the binlog. V(0) uses one for each core, from 4 to 24.
+      - Files are always unpacked on all cores, up to 24.
     type: int
     default: 4
   program:
@@ -44,12 +45,12 @@ options:
     default: 60.0
   start_timeout:
     description:
-      - Timeout in seconds for starting and for stopping the restored server.
+      - Seconds without progress while the restored server starts or stops.
     type: float
     default: 600.0
   still_timeout:
     description:
-      - Fail if no transaction is applied for this many seconds.
+      - Fail if no transaction is applied, and the server is idle, for this many seconds.
     type: float
     default: 3600.0
   pause_after:

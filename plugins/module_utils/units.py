@@ -47,3 +47,20 @@ def format_milliseconds(milliseconds: Any) -> str:
     if value is None:
         return "-"
     return f"{value:.0f} ms" if abs(value) < 1000 else f"{value / 1000:.2f} s"
+
+
+def format_progress(done: float, total: float, seconds: float, *, earlier: float = 0.0) -> str:
+    """Format the end of a progress line: `` (40 %), about 3 min 12 s left``; empty while that is unknown.
+
+    :param seconds: the time taken for all that is done, except ``earlier``.
+    """
+    if not earlier < done < total:
+        return ""
+    left = seconds * (total - done) / (done - earlier)
+    return f" ({int(100 * done / total)} %)" + (f", about {format_duration(left)} left" if seconds >= 1 else "")
+
+
+def format_free_space(free: int, reserved: int) -> str:
+    """Format the free bytes of a backup host's file system."""
+    share = f" ({format_size(reserved)} reserved for binlog archiving and running jobs)" if reserved else ""
+    return f"{format_size(free)} free{share}"

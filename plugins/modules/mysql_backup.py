@@ -77,9 +77,15 @@ options:
     default: true
   threads:
     description:
-      - The number of threads that copy, read tables and compress.
+      - The number of threads that read from the source.
     type: int
     default: 2
+  workers:
+    description:
+      - The number of threads on the backup host that compute checksums, compress and encrypt.
+      - V(0) uses one for each core, up to 24.
+    type: int
+    default: 0
   data_bandwidth:
     description:
       - Limit for copying data, in MiB/s; V(0) for no limit.
@@ -108,12 +114,12 @@ options:
     default: 10.0
   start_timeout:
     description:
-      - With V(clone), timeout in seconds for the temporary C(mysqld) to start on the copy, and to shut down.
+      - Seconds without progress while a table is read, or while the temporary C(mysqld) starts or shuts down.
     type: float
     default: 600.0
   copy_timeout:
     description:
-      - Timeout in seconds for the copy, and for reading one table.
+      - Seconds for which the copy may make no progress.
     type: float
     default: 86400.0
   pause_after:
@@ -254,6 +260,7 @@ SPEC = dict(
     key_file={"type": "path", "no_log": False},
     checksums={"type": "bool", "default": True},
     threads={"type": "int", "default": 2},
+    workers={"type": "int", "default": 0},
     data_bandwidth={"type": "int", "default": 0},
     network_bandwidth={"type": "int", "default": 0},
     progress_every={"type": "float", "default": 5.0},
@@ -280,6 +287,7 @@ def work(params, check_mode, warn):
             key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             checksums=params["checksums"],
             threads=params["threads"],
+            workers=params["workers"],
             program=params["program"] or "",
             throttle=Throttle(params["data_bandwidth"], params["network_bandwidth"], params["threads"]),
             timeouts=Timeouts(params["statement_timeout"], params["start_timeout"], params["copy_timeout"]),

@@ -432,7 +432,7 @@ def compare(params, check_mode, warn):
         )
     )
     if report["under_way"]:
-        return glue.Outcome(False, report)
+        return glue.Outcome(False, dict(report, tables=[], repair=[]))
     if report.get("unrecorded"):
         warn(report["unrecorded"])
     extra = {"summary": list(lines(report))}

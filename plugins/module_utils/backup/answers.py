@@ -19,8 +19,9 @@ from .. import service_log
 from ..errors import HaError
 from ..http_service import HEADERS, Listeners, LogFunction, Reply, Request, Site, as_json, check_token, failure
 from ..service_runner import argument_parser, exit_code, on_stop_signal
-from . import settings
+from . import jobs, settings
 from .catalogue import catalogue
+from .file_audit import FileAudit
 from .repository import Repository
 from .repository_reader import Reader
 
@@ -42,7 +43,8 @@ class CatalogueHandler:
                 next_step="Set token or token_file in the configuration file, and give the manager the same token.",
             )
         self._reader = Reader(repository)
-        self._directory = repository.full
+        self._audit = FileAudit(repository)
+        self._repository = repository
         self._token = token
         self._days = days
         self._clock = clock
@@ -66,13 +68,16 @@ class CatalogueHandler:
             return failure(error)
 
     def catalogue(self) -> dict[str, Any]:
-        """Return the catalogue in the format of ``Catalogue.as_json``, with ``free_disk_ratio``."""
+        """Return the catalogue in the format of ``Catalogue.as_json``, with ``jobs`` and ``free_disk_ratio``."""
         with self._lock:
             now = self._clock()
             if self._cached is None or not 0 <= now - self._cached["at"] < CACHE_S:
-                self._cached = catalogue(self._reader.read(), self._days, now).as_json()
+                contents = self._reader.read()
+                contents = contents.with_problems(self._audit.problems(contents, now))
+                self._cached = catalogue(contents, self._days, now).as_json()
+                self._cached["jobs"] = [job.as_result() for job in jobs.read(self._repository)]
                 with contextlib.suppress(OSError, ZeroDivisionError):
-                    disk = shutil.disk_usage(self._directory)
+                    disk = shutil.disk_usage(self._repository.full)
                     self._cached["free_disk_ratio"] = round(disk.free / (disk.free + disk.used), 3)
             return self._cached
 

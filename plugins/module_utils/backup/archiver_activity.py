@@ -12,6 +12,7 @@ from .contents import Contents
 from .index import Closed
 from .names import binlog_sort_key
 from .repository import Repository
+from .stream.status import STREAMING
 
 _FILE = re.compile(r".+\.\d{6,}")
 """A binlog file name without the suffixes that the repository adds."""
@@ -22,6 +23,10 @@ _MAX_STATUS_AGE = 30.0
 def is_running(contents: Contents) -> bool:
     status = contents.status
     return status is not None and bool(status.epoch) and abs(time.time() - status.at) <= _MAX_STATUS_AGE
+
+
+def is_streaming(contents: Contents) -> bool:
+    return contents.status is not None and contents.status.state == STREAMING and is_running(contents)
 
 
 def is_finalizing(repository: Repository, contents: Contents) -> bool:

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Optional, Union
+from typing import Iterable, Mapping, Optional, Union
 
 from ..gtid import EMPTY, GtidSet
 from .index import Closed, Entry, Epoch, Removed, Timeline
@@ -28,7 +28,10 @@ class Damage:
 
 @dataclasses.dataclass(frozen=True)
 class FullBackup:
-    """A completed full backup. ``problem``: why it cannot be restored nevertheless, or empty."""
+    """A completed full backup. ``problem``: why it cannot be restored nevertheless, or empty.
+
+    If the manifest is a summary, the files may not have been looked for: see ``manifest_file``.
+    """
 
     manifest: Manifest
     proofs: tuple[Proof, ...] = ()
@@ -125,6 +128,11 @@ class Contents:
     damages: tuple[Damage, ...] = ()
     failed: tuple[Failed, ...] = ()
     offsite: Optional[Offsite] = None
+
+    def with_problems(self, problems: Mapping[str, str]) -> Contents:
+        """Return the contents with these problems, by the name of their backup."""
+        fulls = (dataclasses.replace(full, problem=full.problem or problems.get(full.name, "")) for full in self.fulls)
+        return dataclasses.replace(self, fulls=tuple(fulls))
 
     @property
     def epochs(self) -> tuple[Epoch, ...]:

@@ -18,6 +18,8 @@ import struct
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence, cast
 
 from ..rows.definitions import normalize_definition
+from ..rows.layout_reader import MOST_CACHED, shape_of
+from ..server.deadline import StallTimeout
 from ..server.session import Row, Session, StatementFailed, identifier
 from . import definition_text as text
 from .definition_text import Column
@@ -174,6 +176,8 @@ def difference(expected: Optional[Definition], found: Optional[Definition]) -> s
     """
     if expected is None or found is None:
         return "" if expected is found else "is missing" if found is None else "should not exist"
+    if expected == found:
+        return ""
     if expected.broken or found.broken:
         return "cannot be opened" if not expected.broken else ""
     for was, now in itertools.zip_longest(expected.comparable, found.comparable, fillvalue=""):
@@ -238,10 +242,11 @@ def read(
     :raises HaError: a session's error.
     """
     listed, found = list_objects(session, schemas, within=within), []
+    collations: dict[bytes, list[Row]] = {}
     with _showing(session, within):
         for row in listed:
             try:
-                found.append(_read(session, row, within))
+                found.append(_read(session, row, within, collations))
             except StatementFailed as error:
                 if not live or error.errno not in _GONE:
                     raise
@@ -251,7 +256,7 @@ def read(
 def read_listed(session: Session, listed: Mapping[str, Any], *, within: float) -> Definition:
     """Return the definition of one object of ``list_objects``."""
     with _showing(session, within):
-        return _read(session, listed, within)
+        return _read(session, listed, within, {})
 
 
 def read_table(session: Session, schema: str, name: str, *, within: float) -> Definition:
@@ -268,12 +273,12 @@ def list_objects(session: Session, schemas: Optional[Sequence[str]] = None, *, w
     rows = [
         row
         for sql in _OBJECTS
-        for row in session.query(f"SELECT * FROM ({sql}) listed WHERE {where}", names, within=within)
+        for row in session.query(f"SELECT * FROM ({sql}) listed WHERE {where}", names, within=StallTimeout(within))
     ]
     graph: graphlib.TopologicalSorter[tuple[str, str]] = graphlib.TopologicalSorter()
     if any(row["kind"] == VIEW for row in rows):
         for view_schema, view, schema, table in sorted(
-            tuple(row.values()) for row in session.query(_VIEW_USAGE, within=within)
+            tuple(row.values()) for row in session.query(_VIEW_USAGE, within=StallTimeout(within))
         ):
             graph.add((view_schema, view), (schema, table))
     ranks: dict[tuple[str, str], int] = {}
@@ -304,7 +309,8 @@ def _showing(session: Session, within: float) -> Iterator[None]:
             session.execute(f"USE {identifier(default)}", within=within)
 
 
-def _read(session: Session, listed: Mapping[str, Any], within: float) -> Definition:
+def _read(session: Session, listed: Mapping[str, Any], within: float, collations: dict[bytes, list[Row]]) -> Definition:
+    """:param collations: the results of the slowest query, for tables with the same definition."""
     kind, schema, name = str(listed["kind"]), str(listed["schema"]), str(listed["name"])
     named = identifier(schema) if kind == SCHEMA else f"{identifier(schema)}.{identifier(name)}"
     if kind == VIEW:
@@ -332,7 +338,13 @@ def _read(session: Session, listed: Mapping[str, Any], within: float) -> Definit
     if kind == SCHEMA:
         return found
     if kind == TABLE:
-        return _exact_table(session, found, within)
+        shape = shape_of(found.statement)
+        rows = collations.get(shape)
+        if rows is None:
+            rows = session.query(_COLLATIONS, (schema, name), within=within)
+            if len(collations) < MOST_CACHED:
+                collations[shape] = rows
+        return _exact_table(session, found, rows, within)
     found = dataclasses.replace(
         found, charset=shown["character_set_client"].decode(), collation=shown["collation_connection"].decode()
     )
@@ -386,8 +398,7 @@ def exact_program(session: Session, shown: Definition, *, within: float) -> Defi
     return dataclasses.replace(shown, statement=statement, status=status, inexact=tuple(inexact))
 
 
-def _exact_table(session: Session, shown: Definition, within: float) -> Definition:
-    rows = session.query(_COLLATIONS, (shown.schema, shown.name), within=within)
+def _exact_table(session: Session, shown: Definition, rows: Sequence[Row], within: float) -> Definition:
     charsets = {row["name"]: row["charset"] for row in rows}
     corrected, inexact = {}, []
     for column in text.columns(shown.statement):

@@ -18,10 +18,11 @@ import contextlib
 import dataclasses
 import hashlib
 import hmac
+import io
 import os
 import struct
 import zlib
-from typing import BinaryIO, Iterator, Optional, Union
+from typing import Any, BinaryIO, Callable, Iterator, Optional, Union
 
 from ..binlog import zstd
 from ..errors import HaError
@@ -98,10 +99,11 @@ class Writer:
     last ``flush`` or ``close``.
     """
 
-    def __init__(self, handle: int, codec: FileCodec = FileCodec()) -> None:
+    def __init__(self, handle: int, codec: FileCodec = FileCodec(), *, hash_input: bool = True) -> None:
         """Start a file.
 
         :param handle: an open, empty file. The caller syncs and closes it.
+        :param hash_input: the caller needs ``sha256``.
         :raises HaError: ``zstd_missing``, ``cryptography_missing``.
         """
         _require(codec.compress, encrypted=codec.key is not None)
@@ -117,6 +119,7 @@ class Writer:
         self._plain_hash = hashlib.sha256()
         is_plain = not self._compress and self._cipher is None
         self._stored_hash = self._plain_hash if is_plain else hashlib.sha256()
+        self._hash_input = hash_input or is_plain
         self.size = 0
         self.stored_size = 0
 
@@ -133,6 +136,9 @@ class Writer:
 
         :raises OSError: all of ``data`` is buffered, and ``flush`` retries the write.
         """
+        if isinstance(data, bytes) and len(data) == FRAME and not (self._buffer or self._unwritten):
+            self._encode(data, last=False)
+            return
         self._buffer += data
         while len(self._buffer) >= FRAME:
             self._frame()
@@ -162,9 +168,13 @@ class Writer:
         with memoryview(self._buffer) as given:
             data = bytes(given[:FRAME])
         del self._buffer[:FRAME]
+        self._encode(data, last=last)
+
+    def _encode(self, data: bytes, *, last: bool) -> None:
         self._ended = last
         self.size += len(data)
-        self._plain_hash.update(data)
+        if self._hash_input:
+            self._plain_hash.update(data)
         if self._compress:
             data = zstd.frame(data)
         if self._cipher is not None:
@@ -191,18 +201,40 @@ class Writer:
         self._unwritten = b""
 
 
-def read_chunks(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) -> Iterator[bytes]:
+class _TappedFile(io.FileIO):
+    """A file that passes each byte to ``tap`` when it is first read."""
+
+    def __init__(self, path: str, tap: Callable[[memoryview], None]) -> None:
+        super().__init__(path)
+        self._tap, self._tapped = tap, 0
+
+    def readinto(self, buffer: Any) -> int:
+        begin, size = self.tell(), super().readinto(buffer) or 0
+        if begin + size > self._tapped:
+            self._tap(memoryview(buffer)[self._tapped - begin : size])
+            self._tapped = begin + size
+        return size
+
+
+def read_chunks(
+    path: str,
+    key: Optional[bytes] = None,
+    *,
+    unfinished: bool = False,
+    tap: Optional[Callable[[memoryview], None]] = None,
+) -> Iterator[bytes]:
     """Yield a file's original content in chunks of up to 1 MiB. The suffixes of its name determine the format.
 
     :param key: the key for encrypted files. One from ``read_key`` also gives access to the old keys.
     :param unfinished: its writer may have crashed: stop without an error before the first incomplete frame.
+    :param tap: receives the stored bytes in order, so that a checksum needs no second read.
     :raises HaError: ``stored_damaged`` with file and offset, ``stored_key_wrong``, ``stored_key_missing``,
         ``stored_unreadable``, ``zstd_missing``, ``cryptography_missing``; for an old key, as ``read_key``.
     """
     encrypted = path.endswith(ENC)
     _require(path.endswith(ZST), encrypted=encrypted)
     try:
-        with open(path, "rb", buffering=FRAME) as file:
+        with io.BufferedReader(_TappedFile(path, tap)) if tap else open(path, "rb", buffering=FRAME) as file:
             if encrypted:
                 yield from _decrypted(file, key, unfinished)
             elif path.endswith(ZST):

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Any, Iterable, Mapping
+from typing import Any, Iterable, Mapping, NoReturn, Optional, Sequence
 
-from ..errors import HaError
+from ..errors import HaError, defect
 from ..gtid import GtidSet
 
-FORMAT = 1
+FORMAT = 2
+"""Format 2 adds ``File.offset`` and ``File.sparse_size``. A backup that needs neither is written in format 1."""
 MANIFEST, PROOFS = "manifest.json", ".proofs.jsonl"
 CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP = "clone", "mydumper", "mysqldump", "xtrabackup"
 METHODS = (CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP)
@@ -32,11 +33,17 @@ SETTINGS = (
 
 @dataclasses.dataclass(frozen=True)
 class File:
-    """One file of a backup, by its path relative to the backup's directory."""
+    """One file of a backup, by its path relative to the backup's directory.
+
+    :param offset: for a part of a large file, where it starts in that file; see ``packing``.
+    :param sparse_size: the length of the original file if that has holes, otherwise 0.
+    """
 
     path: str
     size: int
     sha256: str
+    offset: Optional[int] = None
+    sparse_size: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,6 +54,19 @@ class Table:
     table: str
     rows: int
     checksum: str = ""
+
+
+class _Unread(Sequence[Any]):
+    """The lists of a summary, which must never be taken for empty ones."""
+
+    def __len__(self) -> NoReturn:
+        raise defect("only the summary of this manifest was read")
+
+    def __getitem__(self, _index: Any) -> Any:
+        return len(self)
+
+
+UNREAD = _Unread()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,6 +82,7 @@ class Manifest:
     :param source_size: size of the data on the source in bytes, including indexes; 0 if unknown.
     :param disabled_events: schema and name of the events that were disabled on the primary.
     :param needs_keyring: the source had encrypted tablespaces or an encrypted redo log.
+    :param hole_size: the bytes of ``data_size`` that are holes of sparse files.
     """
 
     name: str
@@ -76,14 +97,23 @@ class Manifest:
     finished_at: float
     size: int
     data_size: int
-    files: tuple[File, ...]
-    tables: tuple[Table, ...] = ()
+    files: Sequence[File]
+    tables: Sequence[Table] = ()
     compressed: bool = False
     encrypted: bool = False
     settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
     source_size: int = 0
     disabled_events: tuple[tuple[str, ...], ...] = ()
     needs_keyring: bool = False
+    hole_size: int = 0
+
+    @property
+    def is_summary(self) -> bool:
+        return self.files is UNREAD
+
+    def summary(self) -> Manifest:
+        """Return the manifest without its lists of files and tables, which may be very long."""
+        return dataclasses.replace(self, files=UNREAD, tables=UNREAD)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -102,7 +132,39 @@ class Proof:
 
 
 def text(manifest: Manifest) -> str:
-    return json.dumps({"format": FORMAT, **dataclasses.asdict(manifest), "gtids": str(manifest.gtids)}, indent=1) + "\n"
+    """Format a manifest. ``parse_summary`` relies on the indentation and on the order of the keys."""
+    form = FORMAT if any(file.offset is not None or file.sparse_size for file in manifest.files) else 1
+    values = {"format": form, **vars(manifest), "gtids": str(manifest.gtids)}
+    found = bytearray()
+    # json.dumps would hold every token in a list.
+    for token in json.JSONEncoder(indent=1, default=_fields).iterencode(values):
+        found += token.encode()
+    found += b"\n"
+    return found.decode()
+
+
+def _fields(entry: Any) -> dict[str, Any]:
+    unset = (("offset", None), ("sparse_size", 0))
+    return {name: value for name, value in vars(entry).items() if (name, value) not in unset}
+
+
+def _entry(values: dict[str, Any]) -> Any:
+    """Convert a file or a table as soon as it is parsed, which halves the memory."""
+    try:
+        return File(**values) if "sha256" in values else Table(**values)
+    except TypeError:
+        return values
+
+
+def parse_summary(head: bytes, tail: bytes) -> Optional[Manifest]:
+    """Parse a summary from both ends of a manifest of any release; None if they do not reach to its lists.
+
+    :raises HaError: as ``parse``.
+    """
+    lists, rest = head.find(b'\n "files": ['), tail.rfind(b'\n "compressed": ')
+    if min(lists, rest) < 0 or b'\n "data_size": ' not in head[:lists]:
+        return None
+    return parse((head[:lists] + b'"files": [],' + tail[rest:]).decode(errors="replace")).summary()
 
 
 def parse(found: str) -> Manifest:
@@ -110,14 +172,16 @@ def parse(found: str) -> Manifest:
     :raises HaError: ``manifest_broken``, ``manifest_newer``.
     """
     try:
-        values: dict[str, Any] = json.loads(found)
+        values: dict[str, Any] = json.loads(found, object_hook=_entry)
         form = int(values.pop("format"))
         if form > FORMAT:
             raise HaError("manifest_newer", f"the manifest has format {form}; this release reads up to {FORMAT}")
         known = {field.name for field in dataclasses.fields(Manifest)}
         values["gtids"] = GtidSet.parse(values["gtids"])
-        values["files"] = tuple(File(**each) for each in values["files"])
-        values["tables"] = tuple(Table(**each) for each in values.get("tables", ()))
+        values["files"] = tuple(each if isinstance(each, File) else File(**each) for each in values["files"])
+        values["tables"] = tuple(
+            each if isinstance(each, Table) else Table(**each) for each in values.get("tables", ())
+        )
         values["disabled_events"] = tuple(map(tuple, values.get("disabled_events", ())))
         return Manifest(**{key: value for key, value in values.items() if key in known})
     except (ValueError, TypeError, KeyError, AttributeError) as error:

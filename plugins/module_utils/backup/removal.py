@@ -28,16 +28,14 @@ from ..errors import HaError
 from ..refusal import Refusal
 from ..service_log import log_plain
 from ..service_runner import argument_parser
-from . import index_file, left_offsite, manifest, settings
+from . import index_file, left_offsite, manifest, manifest_file, settings
 from .contents import Contents
 from .index import Closed, Removed
 from .repository import FULL, Repository, shared
 from .repository_reader import INDEX, REMOVED_LOG, REMOVED_SUFFIX, Reader, entries
-from .retention import ExpiredBackup, Plan, Policy, plan
+from .retention import ExpiredBackup, Plan, Policy, plan, relied_on
 
 Append = Callable[[Repository, Iterable[Removed]], None]
-_LOCK_TIMEOUT = 12 * 3600.0
-"""Seconds to wait for a running full backup."""
 
 
 def remove(
@@ -78,6 +76,10 @@ def remove(
 def _planned(repository: Repository, policy: Policy, now: float) -> tuple[Plan, float]:
     """Return the plan, and the time before which a binlog file must have been finished to be removed."""
     contents = Reader(repository).read()
+    unchecked = {full.name for full in contents.fulls if full.manifest.is_summary}
+    while (full := relied_on(contents, unchecked, policy, now)) is not None:
+        unchecked.remove(full.name)
+        contents = contents.with_problems({full.name: manifest_file.inspect(repository, full).problem})
     found = plan(contents, policy, now)
     if isinstance(found, Refusal):
         raise found.as_error()
@@ -175,7 +177,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         config = settings.load(options.config)
         repository = Repository.open(config.directory, config.cluster)
-        found = remove(repository, config.policy, time.time(), dry_run=options.dry_run, lock_timeout=_LOCK_TIMEOUT)
+        found = remove(repository, config.policy, time.time(), dry_run=options.dry_run, lock_timeout=math.inf)
     except HaError as error:
         log_plain(str(error))
         return 1

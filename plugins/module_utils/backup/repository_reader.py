@@ -14,7 +14,7 @@ from .. import durable_file
 from ..coerce import real
 from ..errors import HaError
 from ..gtid import GtidSet
-from . import index, manifest, schedule
+from . import index, manifest, manifest_file, schedule
 from .contents import Contents, Damage, FullBackup, Offsite, RemovedBackup, Status, without_removed
 from .repository import FULL, OFFSITE, STREAM, Repository, shared
 
@@ -27,6 +27,8 @@ REMOVED_SUFFIX = ".removed"
 
 _TRANSFER_TIMEOUT = 300.0
 """Seconds after which a pending ownership transfer of a full backup is reported as a problem."""
+_TRANSFER_RATE = 30_000
+"""It gets a second more for this many bytes of its manifest: about a hundred files."""
 
 Found = TypeVar("Found")
 
@@ -40,10 +42,12 @@ class Reader:
         self._entries: tuple[index.Entry, ...] = ()
         self._broken: Optional[HaError] = None
         self._damages: list[Damage] = []
+        self.is_transferring = False
+        """At the last read, a finished backup was about to be listed."""
 
     def read(self) -> Contents:
         """Return the current contents."""
-        self._damages = []
+        self._damages, self.is_transferring = [], False
         kept = self._index()
         return Contents(
             cluster=self._repository.cluster,
@@ -158,7 +162,8 @@ class Reader:
                 self._damages.append(Damage(directory, "repository_damaged", message, _RESTORE_HINT))
                 continue
             proofs = self._try(os.path.join(FULL, manifest.proofs_of(name)), _proofs)
-            yield FullBackup(found, proofs or (), self._missing(found))
+            problem = "" if found.is_summary else manifest_file.missing_files(self._path(directory), found)
+            yield FullBackup(found, proofs or (), problem)
 
     def _awaits_transfer(self, directory: str) -> bool:
         """Return whether a backup still belongs to its writer, who could change it; see ``custody``."""
@@ -168,9 +173,11 @@ class Reader:
             info = os.stat(self._path(directory, manifest.MANIFEST))
             if info.st_uid == os.stat(self._path(FULL)).st_uid:
                 return False
-            if time.time() - info.st_mtime > _TRANSFER_TIMEOUT:
+            if time.time() - info.st_mtime > _TRANSFER_TIMEOUT + info.st_size / _TRANSFER_RATE:
                 message = f"{directory} is finished, but the ownership transfer (custody) has not taken place"
                 self._damages.append(Damage(directory, "custody_stands", message, _TRANSFER_HINT))
+            else:
+                self.is_transferring = True
         return True
 
     def _failed(self) -> Iterator[schedule.Failed]:
@@ -179,17 +186,6 @@ class Reader:
                 found = self._try(os.path.join(FULL, name), _schedule)
                 if found is not None:
                     yield found
-
-    def _missing(self, found: manifest.Manifest) -> str:
-        """Return why a backup is incomplete, judged by file names. Only a restore verifies the contents."""
-        top = self._path(FULL, found.name)
-        on_disk = {
-            os.path.relpath(os.path.join(directory, file), top)
-            for directory, _directories, files in os.walk(top)
-            for file in files
-        }
-        missing = [file.path for file in found.files if os.path.normpath(file.path) not in on_disk]
-        return f"{len(missing)} of its files are missing, for example {missing[0]}" if missing else ""
 
     @staticmethod
     def _gone(path: str) -> tuple[RemovedBackup, ...]:
@@ -238,8 +234,7 @@ def _lines(path: str) -> Iterator[str]:
 
 
 def _manifest(path: str) -> manifest.Manifest:
-    with open(path, encoding="utf-8") as file:
-        found = manifest.parse(file.read())
+    found = manifest_file.read(path)
     _numbers(found.started_at, found.finished_at, found.size)
     return found
 
@@ -298,3 +293,13 @@ def check_names(entry: index.Entry) -> None:
 def read(repository: Repository) -> Contents:
     """Return the current contents of a repository."""
     return Reader(repository).read()
+
+
+def read_after_transfer(repository: Repository) -> Contents:
+    """Return the contents, including a backup that has just finished."""
+    reader = Reader(repository)
+    contents = reader.read()
+    while reader.is_transferring:
+        time.sleep(0.5)
+        contents = reader.read()
+    return contents

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from typing import Iterable, Mapping, Sequence, Union
+from typing import Collection, Iterable, Mapping, Optional, Sequence, Union
 
 from ..refusal import Reason, Refusal
 from .contents import PASS, Contents, FullBackup
@@ -126,6 +126,18 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     ]
     retained = [full for full in contents.fulls if full.name in kept and not full.problem]
     return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained, live), kept)
+
+
+def relied_on(contents: Contents, unchecked: Collection[str], policy: Policy, now: float) -> Optional[FullBackup]:
+    """Return the next backup whose files must be checked; None if the plan holds even if all these are incomplete."""
+    best = plan(contents, policy, now)
+    if isinstance(best, Refusal) or not best.fulls:
+        return None
+    doubtful = [full for full in contents.fulls if full.name in unchecked and full.name in best.kept]
+    worst = plan(contents.with_problems({full.name: "unchecked" for full in doubtful}), policy, now)
+    if isinstance(worst, Plan) and {each.name for each in best.fulls} <= {each.name for each in worst.fulls}:
+        return None
+    return min(doubtful, key=lambda full: full.manifest.finished_at, default=None)
 
 
 def _overall_spans(timelines: Iterable[Mapping[str, TimeRange]]) -> dict[str, TimeRange]:

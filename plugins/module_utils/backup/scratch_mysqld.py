@@ -12,13 +12,14 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
 from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server.session import ConnectFailed, Login, Session
+from ..server.session_variables import LONGEST_WAIT_TIMEOUT
 from . import tablespace_keyring
 from .programs import die_with_parent
+from .resources import Activity
 
 RESTART = 16
 """The exit status with which mysqld asks its parent to restart it, as at the end of a clone."""
@@ -46,7 +47,10 @@ ISOLATION_OPTIONS = (
 
 
 class ScratchMysqld:
-    """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server."""
+    """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server.
+
+    The timeouts for starting and stopping are seconds without progress.
+    """
 
     def __init__(self, program: str, datadir: str, options: Mapping[str, str], keyring_directory: str = "") -> None:
         """Prepare the server without starting it.
@@ -121,24 +125,28 @@ class ScratchMysqld:
         """Return the exit status, or None while it runs."""
         return self._process.poll() if self._process is not None else 0
 
+    def activity(self, timeout: float) -> Activity:
+        return Activity(self._process.pid if self._process is not None else 0, timeout)
+
     def connect(self, *, within: float) -> Session:
         """:raises ConnectFailed: it does not accept connections, or not yet."""
-        return Session.connect("the copy", "localhost", 0, Login("root", unix_socket=self.socket), within=within)
+        login, settings = Login("root", unix_socket=self.socket), {"wait_timeout": LONGEST_WAIT_TIMEOUT}
+        return Session.connect("the copy", "localhost", 0, login, within=within, settings=settings)
 
     def session(self, *, start_within: float) -> Session:
         """Wait until the server accepts connections, and return a session.
 
         :raises HaError: ``own_server_failed``.
         """
-        deadline = time.monotonic() + start_within
+        activity = self.activity(start_within)
         while True:
             if self.ended is not None:
                 raise self._failed("exited during startup")
             try:
                 return self.connect(within=5.0)
             except ConnectFailed as error:
-                if time.monotonic() > deadline:
-                    raise self._failed(f"did not accept connections within {start_within:g} s") from error
+                if activity.has_stalled():
+                    raise self._failed(f"accepts no connections, and was idle for {start_within:g} s") from error
             self.wait(_POLL_INTERVAL)
 
     def wait(self, seconds: float) -> bool:
@@ -159,8 +167,10 @@ class ScratchMysqld:
         if self._process is None:
             return
         self._process.terminate()
-        if not self.wait(within):
-            raise self._failed(f"did not shut down within {within:g} s")
+        activity = self.activity(within)
+        while not self.wait(_POLL_INTERVAL):
+            if activity.has_stalled():
+                raise self._failed(f"did not shut down, and was idle for {within:g} s")
         if self.ended != 0:
             raise self._failed("did not shut down cleanly")
 

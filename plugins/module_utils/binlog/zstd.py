@@ -49,6 +49,14 @@ def _library() -> Optional[Any]:
     return library
 
 
+def _take(cached: list[Any]) -> Any:
+    """Return a cached context, or None. Another thread may take the last one at any time."""
+    try:
+        return cached.pop()
+    except IndexError:
+        return None
+
+
 class ZstdError(Exception):
     """An error that libzstd reports for invalid data."""
 
@@ -70,7 +78,7 @@ class LibraryZstd:
     def frame(self, data: bytes) -> bytes:
         """Compress ``data``; see the module-level ``frame``."""
         library = self._library
-        context = self._compressing.pop() if self._compressing else library.ZSTD_createCCtx()
+        context = _take(self._compressing) or library.ZSTD_createCCtx()
         if not context:
             raise MemoryError("libzstd")
         library.ZSTD_CCtx_setParameter(context, _CHECKSUM_FLAG, 1)
@@ -110,7 +118,7 @@ class _Decompressor:
     def __init__(self, library: Any, contexts: list[_Context]) -> None:
         self._library = library
         self._contexts = contexts
-        context = contexts.pop() if contexts else _Context(library.ZSTD_createDStream())
+        context = _take(contexts) or _Context(library.ZSTD_createDStream())
         if not context.handle:
             raise MemoryError("libzstd")
         library.ZSTD_initDStream(context.handle)

@@ -19,6 +19,7 @@ FORMAT = 3
 OLDEST = 36 * 3600.0
 """Maximum age of a checkpoint in seconds; long enough for a nightly timer to resume."""
 
+_IN_FILE, _INLINE_RESULTS = {"in_file": True}, 100
 _STARTED_WITHIN = 5.0
 """Tolerance for a server's start time in seconds: uptime is in whole seconds, and the clock may be adjusted."""
 
@@ -116,13 +117,18 @@ class Checkpoint:
         self._inline_state = inline_state
         self._path = os.path.join(directory, f"{cluster}.run.json") if directory else ""
 
-    def load(self, asked: str, now: float) -> Optional[State]:
+    def load(self, asked: str, now: float, oldest: float = OLDEST) -> Optional[State]:
         """Return the state of an earlier run or invocation with this fingerprint; None to start over."""
         # If it is missing or has another format, everything is compared again, which is always safe.
-        state = state_from(self._inline_state or state_file.read(self._path))
+        inline = None if self._inline_state == _IN_FILE else self._inline_state
+        state = state_from(inline or state_file.read(self._path))
         if state is None or state.question != asked:
             return None
-        return state if self._inline_state or 0 <= now - state.saved_at <= OLDEST else None
+        return state if self._inline_state or 0 <= now - state.saved_at <= oldest else None
+
+    def for_next_invocation(self, state: State) -> Mapping[str, Any]:
+        """Return its ``inline_state``. Thousands of results would take Ansible longer to pass on than to compute."""
+        return dict(_IN_FILE) if self._path and len(state.done) > _INLINE_RESULTS else state.as_json()
 
     def save(self, state: State) -> None:
         if self._path:

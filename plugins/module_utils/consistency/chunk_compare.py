@@ -14,12 +14,12 @@ import time
 from typing import Callable, Mapping, Optional
 
 from ..errors import HaError
+from ..rows.chunks import ChunkSize, IntegerKeySplitter, has_integer_key
 from ..rows.lookup import Bound, Range, RowLookupError, Statement
 from ..server.executed import executed, wait_executed
 from ..server.pool import in_parallel
 from ..server.session import Row, Session, StatementFailed
 from . import findings, recheck
-from .chunks import ChunkSize, IntegerKeySplitter, has_integer_key
 from .failures import AHEAD, verdict_for_error
 from .findings import TableResult
 from .queries import Key, Rows, Table
@@ -136,9 +136,7 @@ class WholeTable:
         stopped = ""
         try:
             stopped = self._compare_chunks()
-            for replica in self._replicas.values():
-                if not replica.done:
-                    self._guarded(replica, replica.recheck.flush)
+            self._recheck_pending()
         except (HaError, RowLookupError) as error:
             self._fail_all(error)
         seconds = round(self._clock() - started, 3)
@@ -167,9 +165,16 @@ class WholeTable:
                 self._covered = 1.0
                 return ""
             after = upto
+            # On a busy table some row is always pending, and there would never be a position to resume from.
+            self._recheck_pending()
             clean = not any(replica.unverified for replica in self._replicas.values())
             if self._reached(ChunkProgress(after, self._rows, self._covered, clean)):
                 return PAUSED
+
+    def _recheck_pending(self) -> None:
+        for replica in self._replicas.values():
+            if not replica.done:
+                self._guarded(replica, replica.recheck.flush)
 
     def _is_finished(self, replica: ReplicaProgress) -> bool:
         return replica.done or replica.recheck.difference_count >= self._limits.differences

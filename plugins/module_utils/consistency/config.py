@@ -155,7 +155,7 @@ def parse(text: str, path: str) -> Config:
         ),
         assertions=tuple(values["assertions"]),
         reveal=values["reveal"],
-        limits=_limits(document, values["limits"]),
+        limits=parse_limits(document, values["limits"]),
         state_directory=state_directory,
         admin=dataclasses.replace(login, user=values["admin_user"], password=admin_password)
         if admin_password
@@ -240,7 +240,7 @@ def _patterns(document: Document, values: Mapping[str, Any], key: str) -> tuple[
     return tuple(values[key])
 
 
-def _limits(document: Document, given: Any) -> Limits:
+def parse_limits(document: Document, given: Any) -> Limits:
     defaults = {name: getattr(Limits(), field) for name, field in LIMITS.items()}
     kinds = {name: (int if isinstance(default, int) else NUMBER, default) for name, default in defaults.items()}
     values = document.fields(given, ("limits",), {}, kinds)

@@ -7,9 +7,9 @@ from typing import Any, Mapping, Sequence
 
 from ..binlog.statement_names import TableName
 from ..rows import canonical
+from ..rows.chunks import has_integer_key, nth_row, statement
 from ..rows.layout import ColumnFacts, Layout
 from ..rows.lookup import Lookup, Range, RowLookupError, Statement, predicate, quoted, within
-from .chunks import has_integer_key
 
 Key = tuple[Any, ...]
 Rows = Mapping[Key, str]
@@ -39,25 +39,23 @@ class Table:
     def aggregate(self, range_: Range) -> Statement:
         """Build the query for the row count (``number``) and checksum (``digest``) of a key range."""
         condition, values = self._within(range_)
-        return _statement(f"SELECT {canonical.aggregate(self.columns)} {self._from} WHERE {condition}", values)
+        return statement(f"SELECT {canonical.aggregate(self.columns)} {self._from} WHERE {condition}", values)
 
     def rows_of(self, range_: Range, most: int) -> Statement:
         """Build the query for the key and digest of each row in a range, limited to ``most`` + 1 rows."""
         condition, values = self._within(range_)
-        return _statement(f"{self._rows()} WHERE {condition} LIMIT {most + 1}", values)
+        return statement(f"{self._rows()} WHERE {condition} LIMIT {most + 1}", values)
 
     def boundary(self, after: Range, number: int) -> Statement:
         """Build the query for the key of row ``number`` in a range. It returns no row if the range is smaller."""
         condition, values = self._within(after)
-        # Qualify the columns: one may have the same name as an alias such as k0.
-        order = ", ".join(f"{quoted(self.named.table)}.{quoted(column.name)}" for column in self.key)
         sql = f"SELECT {canonical.key_values(self.key)} {self._from} WHERE {condition}"
-        return _statement(f"{sql} ORDER BY {order} LIMIT 1 OFFSET {max(number, 1) - 1}", values)
+        return statement(f"{sql} {nth_row(self.named.table, self.key, number)}", values)
 
     def edges(self) -> Statement:
         """Build the query for the minimum (``least``) and maximum (``most``) of a single-column key."""
         name = quoted(self.key[0].name)
-        return _statement(f"SELECT MIN({name}) AS least, MAX({name}) AS most {self._from}", ())
+        return statement(f"SELECT MIN({name}) AS least, MAX({name}) AS most {self._from}", ())
 
     # Single rows
     def rows_at(self, keys: Sequence[Key], *, lock: bool = False, within: float = 0.0) -> Statement:
@@ -71,7 +69,7 @@ class Table:
         sql = f"{self._rows()} WHERE {condition}" + (" FOR SHARE" if lock else "")
         if within > 0:
             sql = sql.replace("SELECT", f"SELECT /*+ MAX_EXECUTION_TIME({max(1, int(within * 1000))}) */", 1)
-        return _statement(sql, values)
+        return statement(sql, values)
 
     def details_at(self, keys: Sequence[Key], *, reveal: bool) -> Statement:
         """Build the query for the details of these rows.
@@ -84,7 +82,7 @@ class Table:
         shown += canonical.shown_columns(self.key, "n")
         shown += [f"{canonical.column_digest(column)} AS d{place}" for place, column in enumerate(self.columns)]
         shown += canonical.shown_columns(self.columns if reveal else (), "v")
-        return _statement(f"SELECT {', '.join(shown)} {self._from} WHERE {condition}", values)
+        return statement(f"SELECT {', '.join(shown)} {self._from} WHERE {condition}", values)
 
     def _at(self, keys: Sequence[Key]) -> Statement:
         if has_integer_key(self.layout) and all(isinstance(key[0], int) for key in keys):
@@ -119,7 +117,7 @@ class Table:
     def multiset(self, prefix: str = "") -> Statement:
         """Build the query for ``number``, ``digest`` and ``total`` of all rows, or of those with a digest prefix."""
         condition, values = self._prefix_condition([prefix] if prefix else [])
-        return _statement(f"SELECT {canonical.aggregate(self.columns, multiset=True)} {self._from}{condition}", values)
+        return statement(f"SELECT {canonical.aggregate(self.columns, multiset=True)} {self._from}{condition}", values)
 
     def buckets(self, prefixes: Sequence[str], digits: int) -> Statement:
         """Build the query for ``number`` and ``total`` per ``bucket``, a digest prefix that is ``digits`` longer.
@@ -130,7 +128,7 @@ class Table:
         condition, values = self._prefix_condition(prefixes)
         row = canonical.digest(self.columns)
         length = digits + (len(prefixes[0]) if prefixes else 0)
-        return _statement(
+        return statement(
             f"SELECT LEFT({row}, {length}) AS bucket, COUNT(*) AS number,"
             f" CAST(SUM(CAST(CONV(RIGHT({row}, 16), 16, 10) AS DECIMAL(20))) AS CHAR) AS total"
             f" {self._from}{condition} GROUP BY 1",
@@ -144,7 +142,7 @@ class Table:
         """
         condition, values = self._prefix_condition(prefixes)
         row = canonical.digest(self.columns)
-        return _statement(
+        return statement(
             f"SELECT {row} AS identity, COUNT(*) AS content {self._from}{condition} GROUP BY 1 LIMIT {most + 1}",
             values,
         )
@@ -157,7 +155,7 @@ class Table:
         row = canonical.digest(self.columns)
         shown = ", ".join([f"{row} AS identity", *canonical.shown_columns(self.columns, "v")])
         placeholders = ", ".join(["%s"] * len(identities))
-        return _statement(
+        return statement(
             f"SELECT {shown} {self._from} WHERE {row} IN ({placeholders}) LIMIT {most}",
             tuple(identities),
         )
@@ -189,8 +187,3 @@ class Table:
 
 def _text(value: Any) -> Any:
     return None if value is None else str(value)
-
-
-def _statement(sql: str, values: tuple[Any, ...]) -> Statement:
-    # Percent signs are doubled only in a statement with bound values.
-    return sql if values else sql.replace("%%", "%"), values

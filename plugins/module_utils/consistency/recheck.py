@@ -93,6 +93,7 @@ class Recheck:
         self._clock = clock
         self._sleep = sleep
         self._pending: dict[Key, None] = {}
+        self._different: set[Key] = set()
         self.differences: list[Difference] = []
         self.keys: list[Key] = []
         self.difference_count = 0
@@ -119,7 +120,8 @@ class Recheck:
 
     def flush(self) -> None:
         """Recheck the pending keys. Raises as ``add``."""
-        keys = list(self._pending)
+        # In chunks by time, a row can be in a different chunk on each server.
+        keys = [key for key in self._pending if key not in self._different]
         self._pending.clear()
         if not keys:
             return
@@ -251,6 +253,7 @@ class Recheck:
 
     # --- reporting differences ---------------------------------------------------------------------------------------
     def _record_differences(self, different: dict[Key, Mismatch]) -> None:
+        self._different.update(different)
         self.difference_count += len(different)
         free_slots = self._limits.listed - len(self.differences)
         if free_slots <= 0:

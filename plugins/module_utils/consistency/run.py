@@ -7,13 +7,14 @@ A failure of one table or replica becomes its verdict and does not stop the othe
 from __future__ import annotations
 
 import dataclasses
+import math
 import time
 from contextlib import closing
 from typing import Any, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
 from ..binlog.statement_names import TableName
 from ..errors import HaError
-from ..gtid import EMPTY, GtidSet
+from ..gtid import EMPTY, GtidSet, union
 from ..server.executed import wait_executed
 from ..server.session import Login, Session
 from ..server.state import Member, Observation, ServerState
@@ -22,9 +23,10 @@ from . import failures, findings, innodb_names, privileges, recheck, snapshot, s
 from .business import assertions
 from .business import check as business
 from .business.verdict import Verdict
-from .checkpoint import Checkpoint, State, drop_restarted, fingerprint, name_of
+from .checkpoint import OLDEST, Checkpoint, State, drop_restarted, fingerprint, name_of
 from .chunk_compare import PAUSED
 from .connections import Connections
+from .estimate import Estimate
 from .findings import MODES, TableResult
 from .preflight import ServerFinding, check_replica, errant
 from .recent import window
@@ -38,7 +40,11 @@ from .throttle import Thresholds, Throttle
 
 _OBSERVE_TIMEOUT = 10.0
 _SAVE_EVERY = 5.0
-"""Seconds between two checkpoints."""
+"""Seconds between two checkpoints, at least."""
+_OVERHEAD = 30
+"""Work lasts at least this multiple of the time to save a checkpoint."""
+_TABLES_PER_SECOND = 500
+"""An invocation is extended by a second for this many tables: each one lists them, and loads their results."""
 _SCANS = 5
 """An invocation is extended by this multiple of the time it took to scan the binlog files."""
 RECENT = frozenset({findings.RECENT_TIME, findings.RECENT_BINLOG})
@@ -84,6 +90,8 @@ class Request:
     :param state: ``under_way`` from the previous invocation.
     :param record: record on the primary which replicas differ. A failure to do so is in the report's ``unrecorded``.
     :param not_errant: transactions that a replica may have although the primary lacks them.
+    :param backup: the replica is a copy of this backup. The checkpoint then applies to any later copy of it, and
+        ``primary`` may be any member that the copy replicates from.
     """
 
     cluster: str
@@ -107,6 +115,7 @@ class Request:
     logins: Mapping[str, Login] = dataclasses.field(default_factory=dict)
     record: bool = False
     not_errant: GtidSet = EMPTY
+    backup: str = ""
 
 
 Log = Callable[[str], None]
@@ -168,13 +177,14 @@ class _Run:
         self._began = clock()
         self._until = float("inf")
         self._paused = False
-        self._saved = 0.0
+        self._save_at = 0.0
         self._servers: list[ServerFinding] = []
         self._results: list[TableResult] = []
         self._checkpoint = Checkpoint(request.state_directory, request.cluster, request.state)
         self._resumed = False
         self._state: State
         self._recent: Recent
+        self._estimate: Estimate
         self._asserted: list[dict[str, Any]] = []
         self._connections = Connections(pool, statement=request.limits.statement, clock=clock)
         self._primary_name = ""
@@ -189,6 +199,8 @@ class _Run:
         observation = self._pool.observe(within=_OBSERVE_TIMEOUT)
         primary = self._primary(observation)
         replicas = self._replicas(primary)
+        if request.backup:
+            primary = self._with_later_transactions(primary, observation)
         for name in replicas:
             state = observation.states.get(name)
             if state is not None:
@@ -226,6 +238,9 @@ class _Run:
                 if not self._paused:
                     same = [uuids[name] for name in names if self._all_passed(name, findings.RECENT_BINLOG)]
                     self._recent.finished([primary.server_uuid, *same] if same else [])
+        if request.backup and self._is_finished():
+            # Assertions cannot be resumed.
+            self._until = math.inf
         if self._assertions and not self._paused:
             self._business(names, stopped)
         if findings.SNAPSHOT in request.modes and request.admin is not None and not self._paused:
@@ -273,6 +288,13 @@ class _Run:
             )
         return answer
 
+    def _with_later_transactions(self, source: ServerState, observation: Observation) -> ServerState:
+        """Add what a copy has received since the state of its source was read, which would appear to be errant."""
+        gtids, limits = union(state.executed for state in observation.states.values()), self._limits
+        session = self._pool.session(source.name)
+        has_all = wait_executed(session, str(gtids), timeout=limits.catch_up, statement=limits.statement)
+        return dataclasses.replace(source, executed=gtids) if has_all else source
+
     def _replicas(self, primary: ServerState) -> list[str]:
         names = [member.name for member in self._pool.members]
         for name in self._request.replicas:
@@ -290,10 +312,12 @@ class _Run:
 
     def _begin(self, primary: ServerState, replicas: Sequence[str], states: Mapping[str, ServerState]) -> None:
         request = self._request
+        # Each run has a new copy of the backup.
+        states = {} if request.backup else states
         started = {name: state.clock - state.uptime for name, state in states.items()}
         bounds = dataclasses.asdict(request.limits)
         asked = fingerprint(
-            primary=primary.server_uuid,
+            primary=request.backup or primary.server_uuid,
             replicas=sorted((name, states[name].server_uuid if name in states else "") for name in replicas),
             modes=sorted(request.modes),
             include=sorted(request.include),
@@ -303,7 +327,7 @@ class _Run:
             # Results depend on these limits (too large without a key, lagging), so other limits invalidate them.
             limits={name: value for name, value in bounds.items() if name not in _NOT_IN_FINGERPRINT},
         )
-        stored = self._checkpoint.load(asked, request.now)
+        stored = self._checkpoint.load(asked, request.now, math.inf if request.backup else OLDEST)
         stored = stored and drop_restarted(stored, started, primary.name)
         self._resumed = stored is not None
         self._state = stored or State(asked, request.now, started=started)
@@ -348,15 +372,19 @@ class _Run:
         )
         selected = sorted(self._listed)
         while selected:
+            self._estimate = estimate = Estimate(
+                {named: self._listed[named].estimate for named in selected}, self._clock
+            )
             for number, named in enumerate(selected, 1):
                 if self._paused:
                     return
                 self._state.line = f"{number} of {len(selected)}: {named.schema}.{named.table}"
-                self._log(self._state.line)
-                self._apply_server_findings(stopped.values(), [named], modes)
+                self._log(self._state.line + estimate.text())
+                self._results += [_table_result_from(named, mode, each) for each in stopped.values() for mode in modes]
                 for mode in modes:
                     self._table(named, mode, active, session, pace)
                     release_tables()
+                estimate.passed(named)
             selected = [] if findings.SNAPSHOT in modes else self._new_tables(modes)
 
     def _list(self, names: Sequence[str], session: Callable[[str], Session]) -> dict[str, ServerFinding]:
@@ -456,6 +484,9 @@ class _Run:
                 left.append(name)
             else:
                 stored[name] = findings.result_from(done)
+        if left:
+            place = self._state.place
+            self._estimate.start(place.rows if place and place.table == name_of(mode, *named) else 0)
         found = self._compare_table(named, mode, left, session, pace) if left else {}
         for name in names:
             result = stored.get(name) or found[name]
@@ -464,25 +495,28 @@ class _Run:
                 continue
             self._results.append(result)
             # Snapshot results are not checkpointed: a new snapshot would contain different transactions.
-            if mode != findings.SNAPSHOT and not self._is_interrupted(result):
+            if name in left and mode != findings.SNAPSHOT and not self._is_interrupted(result):
                 self._state.done[name_of(mode, *named, name)] = result.as_result()
-        self._save()
+        if left:
+            self._save()
         # Every invocation makes progress by at least one table or one chunk.
         self._paused |= bool(left) and mode in self._live_modes and self._should_pause()
 
     def _save(self) -> None:
         """Save the checkpoint, rate-limited because the file is large with thousands of tables."""
-        if self._clock() - self._saved >= _SAVE_EVERY or not self._saved:
+        if self._clock() >= self._save_at:
             self._save_now(self._state)
 
     def _save_now(self, state: State) -> None:
-        self._saved = self._clock()
-        state.saved_at = self._request.now + self._saved - self._began
+        now = self._clock()
+        state.saved_at = self._request.now + now - self._began
         self._checkpoint.save(state)
+        self._save_at = now + max(_SAVE_EVERY, _OVERHEAD * (self._clock() - now))
 
     def _should_pause(self) -> bool:
         # Every invocation rescans the binlog files; keep that to at most a fifth of its time.
         part = self._request.part + _SCANS * self._recent.scan_seconds
+        part += len(self._listed) // _TABLES_PER_SECOND
         return bool(self._request.part) and part <= self._clock() - self._began
 
     def _compare_table(
@@ -515,6 +549,9 @@ class _Run:
                 silent[name] = ServerFinding(name, findings.ERROR, error.code, error.message, error.next_step)
         return primary_session, sessions, silent
 
+    def _is_finished(self) -> bool:
+        return not self._paused and not any(self._is_interrupted(result) for result in self._results)
+
     def _is_interrupted(self, result: TableResult) -> bool:
         """Return whether the run's time limit interrupted this table, so that the next run resumes it."""
         timed = result.verdict == findings.DIFFERENT and result.covered < 1.0 and self._clock() >= self._until
@@ -534,6 +571,7 @@ class _Run:
             before_range=pace.wait,
             pause=self._should_pause,
             save=self._save_now,
+            estimate=self._estimate.text,
             log=self._log,
             clock=self._clock,
             sleep=self._sleep,
@@ -657,10 +695,10 @@ class _Run:
             modes=self._request.modes,
             started_at=state.started_at,
             seconds=self._clock() - self._began,
-            finished=not self._paused and not any(self._is_interrupted(result) for result in self._results),
+            finished=self._is_finished(),
             resumed=self._resumed,
-            under_way=state.as_json() if self._paused else None,
-            line=state.line,
+            under_way=self._checkpoint.for_next_invocation(state) if self._paused else None,
+            line=state.line + (self._estimate.last if self._paused else ""),
             servers=self._servers,
             results=self._results,
             asserted=self._asserted,

@@ -9,14 +9,15 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..binlog.statement_names import TableName
 from ..errors import HaError
+from ..rows.chunks import has_ordered_key
 from ..rows.layout import Layout, layout_difference
+from ..rows.layout_reader import read_layout
 from ..rows.lookup import RowLookupError
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from . import chunk_compare, findings, keyless_compare, recheck, repair
 from .checkpoint import State, TablePosition, name_of
 from .chunk_compare import ChunkProgress, WholeTable
-from .chunks import has_ordered_key
 from .failures import CHANGED, DROPPED, verdict_for_error
 from .findings import TableResult
 from .queries import Table
@@ -25,7 +26,7 @@ from .recent.by_binlog import RecentByBinlog
 from .recent.by_time import RecentByTime
 from .recent.prepare import Recent
 from .recent.time_column import Skip
-from .tables import INNODB, TableInfo, layout
+from .tables import INNODB, TableInfo
 
 _SAVE_EVERY = 10.0
 """Seconds between two checkpoints within a table."""
@@ -38,6 +39,7 @@ class TableContext:
     """What all tables of a run share: limits, the clock and callbacks. See ``run.Limits``.
 
     ``pause``: whether this invocation should return now; ``until``: the deadline of the whole run, by the clock.
+    ``estimate``: see ``Estimate.text``.
     """
 
     rechecking: recheck.Limits
@@ -52,6 +54,7 @@ class TableContext:
     log: Callable[[str], None]
     clock: Callable[[], float]
     sleep: Callable[[float], None]
+    estimate: Callable[[int], str]
 
 
 class TableCheck:
@@ -65,6 +68,7 @@ class TableCheck:
         self._context = context
         self._state = state
         self._rechecking = dataclasses.replace(context.rechecking, exact=mode == findings.SNAPSHOT)
+        self._primary_layout: Optional[Layout] = None
         self.repair: list[dict[str, Any]] = []
         self._windows: dict[str, window.Window] = {}
 
@@ -103,6 +107,7 @@ class TableCheck:
             found = self._compare_in_mode(table, sessions)
         except (HaError, RowLookupError) as error:
             found = {name: self._failed(name, error) for name in sessions}
+        self._primary_layout = None
         found = {name: self._recheck_definition(table, sessions[name], result) for name, result in found.items()}
         while self._windows:
             name, time_window = self._windows.popitem()
@@ -127,12 +132,18 @@ class TableCheck:
         ):
             return result
         try:
-            if layout(self._primary, self._named, within=self._rechecking.statement) == table.layout:
+            if self._read_primary_layout() == table.layout:
                 return result
             outcome, _same = self._layout(replica_session)
         except StatementFailed as error:
             return self._failed(replica_session.name, error)
         return outcome or _uncompared_result(self._named, replica_session.name, self._mode, *CHANGED)
+
+    def _read_primary_layout(self, *, again: bool = False) -> Optional[Layout]:
+        """Return the primary's definition. All replicas share one read before the rows, and one after them."""
+        if again or self._primary_layout is None:
+            self._primary_layout = read_layout(self._primary, self._named, within=self._rechecking.statement)
+        return self._primary_layout
 
     def _layout(self, replica_session: Session) -> tuple[Optional[TableResult], Optional[Layout]]:
         """Return the table definition if both servers agree on it, and otherwise a verdict."""
@@ -143,12 +154,12 @@ class TableCheck:
         columns: tuple[str, ...] = ()
         for pause in _LAYOUT_PAUSES[: 1 if limits.exact else None]:
             self._context.sleep(pause)
-            primary_layout = layout(primary, named, within=within)
+            primary_layout = self._read_primary_layout(again=bool(pause))
             if not limits.exact:
                 gtids = executed(primary, within=within)
                 if not wait_executed(replica_session, gtids, timeout=limits.catch_up, statement=within):
                     return _lagging_result(named, replica_session.name, mode, limits.catch_up), None
-            replica_layout = layout(replica_session, named, within=within)
+            replica_layout = read_layout(replica_session, named, within=within)
             what, columns = layout_difference(primary_layout, replica_layout)
             if not what:
                 # If it was dropped on both servers, there is nothing to compare and no difference.
@@ -164,7 +175,7 @@ class TableCheck:
             ):
                 return _lagging_result(named, replica_session.name, mode, limits.catch_up), None
             if not layout_difference(
-                layout(primary, named, within=within), layout(replica_session, named, within=within)
+                read_layout(primary, named, within=within), read_layout(replica_session, named, within=within)
             )[0]:
                 return _uncompared_result(named, replica_session.name, mode, *CHANGED), None
         detail = {
@@ -297,7 +308,7 @@ class TableCheck:
             if pauses or context.clock() - saved >= _SAVE_EVERY:
                 saved = context.clock()
                 state.line = f"{table}: {position.rows} rows, {position.covered:.0%}"
-                context.log(state.line)
+                context.log(state.line + context.estimate(position.rows))
                 context.save(state)
             return pauses
 

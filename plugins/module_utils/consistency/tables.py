@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""List and filter a server's tables, and read their definitions."""
+"""List and filter a server's tables."""
 
 from __future__ import annotations
 
 import dataclasses
 import fnmatch
-from typing import Any, Iterable, Mapping, Optional, Sequence
+from typing import Iterable, Sequence
 
 from ..binlog.statement_names import TableName
-from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
+from ..rows.session_settings import NO_EXECUTION_LIMIT
+from ..server.deadline import StallTimeout
 from ..server.session import Session
 
 SYSTEM = ("mysql", "information_schema", "performance_schema", "sys", "ndbinfo")
 """System schemas, which are specific to each server."""
 
 _TABLES = (
-    "SELECT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table`, ENGINE AS engine, TABLE_ROWS AS estimate"
+    f"SELECT {NO_EXECUTION_LIMIT}"
+    " TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table`, ENGINE AS engine, TABLE_ROWS AS estimate"
     " FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE'"
     f" AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
 )
@@ -38,16 +40,13 @@ class TableInfo:
         return TableInfo(self.named, engine, max(self.estimate, other.estimate))
 
 
-_IS_TABLE = "SELECT TABLE_TYPE AS kind FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"
-
-
 def tables(session: Session, *, within: float) -> dict[TableName, TableInfo]:
     """Return all base tables outside the system schemas."""
     return {
         TableName(row["schema"], row["table"]): TableInfo(
             TableName(row["schema"], row["table"]), str(row["engine"] or ""), int(row["estimate"] or 0)
         )
-        for row in session.query(_TABLES, SYSTEM, within=within)
+        for row in session.query(_TABLES, SYSTEM, within=StallTimeout(within))
     }
 
 
@@ -73,11 +72,3 @@ def _fits(each: TableName, patterns: Sequence[str]) -> bool:
         if fnmatch.fnmatchcase(full_name, glob):
             return True
     return False
-
-
-def layout(session: Session, named: TableName, *, within: float) -> Optional[Layout]:
-    """Return the table's definition on this server; None if it does not exist or is a view."""
-    if session.one(_IS_TABLE, named, within=within).get("kind") != "BASE TABLE":
-        return None
-    columns: Sequence[Mapping[str, Any]] = session.query(COLUMNS, named, within=within)
-    return layout_of(columns, session.query(UNIQUE_KEYS, named, within=within))

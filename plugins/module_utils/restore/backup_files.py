@@ -3,24 +3,19 @@
 
 from __future__ import annotations
 
-import concurrent.futures
+import hashlib
 import os
 from typing import Callable, Iterator, Optional, Sequence
 
-from ..backup import file_codec
+from ..backup import file_codec, packing, resources
 from ..backup.manifest import File
+from ..backup.workers import Meter, Workers
 from ..binlog.archive_rows import digest
 from ..errors import HaError
-from ..units import format_size
-
-
-def plain_name(path: str) -> str:
-    """Return the path without its encryption and compression suffixes."""
-    return path.removesuffix(file_codec.ENC).removesuffix(file_codec.ZST)
 
 
 class BackupFiles:
-    """The full backup in one directory.
+    """The full backup in one directory. ``threads``: the sessions that load a dump.
 
     :raises HaError: from every method: ``stored_damaged`` and the other errors of ``stored.read_chunks``.
     """
@@ -33,48 +28,66 @@ class BackupFiles:
 
     def check(self, files: Sequence[File]) -> None:
         """Verify the size and SHA-256 checksum of each file against the manifest."""
-        self._for_each_file(files, self._check, "checking")
+        workers = self._workers("checking", files)
 
-    def _check(self, file: File) -> None:
+        def check_file(file: File) -> None:
+            self._require(file, lambda path: digest(path) == (file.sha256, file.size))
+            workers.advance(file.size)
+
+        workers.run(check_file, files)
+
+    def _require(self, file: File, matches: Callable[[str], bool]) -> None:
         path = os.path.join(self._directory, file.path)
         try:
-            why = "" if digest(path) == (file.sha256, file.size) else "its checksum or size does not match the manifest"
+            why = "" if matches(path) else "its checksum or size does not match the manifest"
         except OSError as error:
             why = str(error.strerror)
         if why:
-            raise HaError(
-                "stored_damaged",
-                f"{path}: {why}",
-                evidence={"file": path},
-                next_step="Download its off-site copy (docs/backup-offsite.md), or use another full backup"
-                " (mysql_ha_restore_backup).",
-            )
+            raise damaged(path, why)
 
-    def pieces(self, file: File) -> Iterator[bytes]:
-        return file_codec.read_chunks(os.path.join(self._directory, file.path), self._key)
+    def _require_size(self, file: File) -> None:
+        self._require(file, lambda path: os.path.getsize(path) == file.size)
+
+    def pieces(self, file: File, tap: Optional[Callable[[memoryview], None]] = None) -> Iterator[bytes]:
+        return file_codec.read_chunks(os.path.join(self._directory, file.path), self._key, tap=tap)
 
     def unpack(self, files: Sequence[File], target: str) -> None:
-        """Decrypt and decompress the files into ``target``.
+        """Verify, decrypt and decompress the files into ``target``, in one pass.
 
         :raises OSError: a file cannot be written.
         """
+        for each in files:
+            self._require_size(each)
+        workers = self._workers("reading", files)
 
         def unpack_file(file: File) -> None:
-            path = os.path.join(target, plain_name(file.path))
+            path, checksum = os.path.join(target, packing.original_name(file)), hashlib.sha256()
+
+            def tap(stored: memoryview) -> None:
+                checksum.update(stored)
+                workers.advance(len(stored))
+
             os.makedirs(os.path.dirname(path), mode=0o750, exist_ok=True)
-            with open(path, "wb") as out:
-                out.writelines(self.pieces(file))
-
-        self._for_each_file(files, unpack_file, "reading")
-
-    def _for_each_file(self, files: Sequence[File], action: Callable[[File], None], label: str) -> None:
-        total, done = sum(file.size for file in files), 0
-        with concurrent.futures.ThreadPoolExecutor(self.threads) as pool:
-            work = {pool.submit(action, file): file.size for file in files}
             try:
-                for each in concurrent.futures.as_completed(work):
-                    each.result()
-                    done += work[each]
-                    self.on_progress(f"{label} the full backup: {format_size(done)} of {format_size(total)}")
-            finally:
-                pool.shutdown(cancel_futures=True)
+                packing.write(path, self.pieces(file, tap), file.offset or 0, file.sparse_size)
+            except HaError:
+                # Damage can look like another error, such as a wrong key.
+                self._require(file, lambda stored: digest(stored)[0] == file.sha256)
+                raise
+            self._require(file, lambda _path: checksum.hexdigest() == file.sha256)
+
+        workers.run(unpack_file, files)
+
+    def _workers(self, action: str, files: Sequence[File]) -> Workers:
+        total = sum(file.size for file in files)
+        return Workers(resources.cores(), Meter(self.on_progress, f"{action} the full backup", total))
+
+
+def damaged(path: str, why: str) -> HaError:
+    return HaError(
+        "stored_damaged",
+        f"{path}: {why}",
+        evidence={"file": path},
+        next_step="Download its off-site copy (docs/backup-offsite.md), or use another full backup"
+        " (mysql_ha_restore_backup).",
+    )

@@ -7,9 +7,11 @@ record and listens on no port.
 
 from __future__ import annotations
 
+import math
 import time
 from typing import Callable
 
+from ..backup.workers import Meter
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..replication import repoint
@@ -19,6 +21,9 @@ from ..server.session import Login, Session
 from ..server.state import OFF, Member
 
 _POLL_INTERVAL = 2.0
+_CLOSE, _SLOW_ROUNDS = 10.0, 3
+_PAGES = """SELECT SUM(VARIABLE_VALUE) AS pages FROM performance_schema.global_status
+    WHERE VARIABLE_NAME IN ('Innodb_pages_created', 'Innodb_pages_read')"""
 
 
 def start_replication(copy: Session, primary: Member, login: Login, *, server_id: int, within: float) -> None:
@@ -45,7 +50,8 @@ def wait_until_caught_up(
     """
     target_gtids = GtidSet.parse(executed(primary, within=within))
     left = len(target_gtids - GtidSet.parse(executed(copy, within=within)))
-    total, last_progress = left, time.monotonic()
+    total, last_progress, pages = left, time.monotonic(), None
+    meter = Meter(on_progress, f"catching up with {primary.name}", total, "transactions")
     while not wait_executed(copy, str(target_gtids), timeout=_POLL_INTERVAL, statement=within):
         threads = repoint.read_threads(copy, within=within)
         if threads.applier_error:
@@ -55,12 +61,36 @@ def wait_until_caught_up(
                 f"its receiver has stopped: {threads.receiver_message}", target_gtids - threads.executed
             )
         now_left = len(target_gtids - threads.executed)
-        if now_left != left:
-            left, last_progress = now_left, time.monotonic()
+        # One ALTER TABLE may take many hours.
+        now_pages = copy.one(_PAGES, within=within)["pages"]
+        if (now_left, now_pages) != (left, pages):
+            left, pages, last_progress = now_left, now_pages, time.monotonic()
         elif time.monotonic() - last_progress > stall_timeout:
             raise _stalled_error(f"it has applied nothing for {stall_timeout:g} s", target_gtids - threads.executed)
-        on_progress(f"catching up with {primary.name}: {total - left} of {total} transactions")
+        meter.done = total - left
+        meter.report()
     return target_gtids
+
+
+def wait_until_close(catch_up: Callable[[], GtidSet], clock: Callable[[], float] = time.monotonic) -> GtidSet:
+    """Catch up until a round takes only seconds. After a long one, the copy lags by as much as it took.
+
+    :raises HaError: ``copy_stands_still``: the lag does not shrink.
+    """
+    shortest, slow_rounds = math.inf, 0
+    while slow_rounds < _SLOW_ROUNDS:
+        began = clock()
+        reached = catch_up()
+        lag = clock() - began
+        if lag <= _CLOSE:
+            return reached
+        shortest, slow_rounds = min(lag, shortest), 0 if lag < shortest else slow_rounds + 1
+    raise HaError(
+        "copy_stands_still",
+        f"the restored copy applies more slowly than the cluster writes: its lag stays above {shortest:.0f} s",
+        evidence={"lag_s": round(shortest)},
+        next_step="Give the backup host more memory or faster disks, or schedule the backup for a quieter time.",
+    )
 
 
 def _stalled_error(why: str, missing: GtidSet) -> HaError:

@@ -64,7 +64,7 @@ class Request:
     cluster: str = ""
     backup: str = ""
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
-    workers: int = 4
+    workers: int = 0
     program: str = ""
     timeouts: run.Timeouts = run.Timeouts()
 

@@ -17,19 +17,19 @@ from ..backup.full.dump_accounts_and_programs import ACCOUNTS, PROGRAMS, TABLESP
 from ..backup.full.dump_definitions import DEFINITIONS
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYSQLDUMP, File, Manifest, Table
+from ..backup.packing import plain_name
 from ..backup.programs import find
 from ..backup.scratch_mysqld import ScratchMysqld
+from ..backup.workers import Meter
 from ..errors import HaError
+from ..server.deadline import StallTimeout
 from ..server.dialect import Dialect, version_tuple
 from ..server.executed import executed
 from ..server.session import Session, StatementFailed, identifier
 from . import clients, early_dump
-from .backup_files import BackupFiles, plain_name
+from .backup_files import BackupFiles
 
 _VIEW, _SCHEMA, _TABLE = "-schema-view.sql", "-schema-create.sql", "-schema.sql"
-_TABLE_SCAN_TIMEOUT = 86_400.0
-"""Timeout in seconds for a statement that reads a whole table."""
-_LONGEST_WAIT = 31_536_000
 _MAX_LISTED = 5
 ZONES = "/usr/share/zoneinfo"
 
@@ -64,10 +64,9 @@ def load(
     selected = {(each.schema, each.table) for each in expected} if only else None
     _load_time_zones(mysql)
     with contextlib.closing(server.session(start_within=within)) as session:
-        # The session is idle while the rows load.
-        session.execute("SET SESSION wait_timeout = %s", (_LONGEST_WAIT,), within=within)
         dialect = Dialect(version_tuple(session.version))
-        notes = _Loader(full, backup, named, selected, server, session, within).load()
+        meter = Meter(backup.on_progress, "loading the dump", sum(file.size for file in named.values()))
+        notes = _Loader(full, backup, named, selected, server, session, within, meter).load()
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(backup.threads))
         sessions = [stack.enter_context(each) for each in opened]
@@ -78,8 +77,8 @@ def load(
             sessions,
             checksums=any(table.checksum for table in full.tables),
             within=within,
-            table_within=_TABLE_SCAN_TIMEOUT,
-            on_progress=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
+            table_within=StallTimeout(within),
+            on_progress=lambda line: backup.on_progress(f"verifying the loaded dump, {line}"),
         )
     different = find_inexact_tables(expected, found)
     script = current_privileges(b"".join(backup.pieces(named[ACCOUNTS])), dialect)
@@ -109,6 +108,7 @@ class _Loader:
     server: ScratchMysqld
     session: Session
     within: float
+    meter: Meter
 
     def load(self) -> list[str]:
         """Return a sentence for each definition that differs from the source, or may."""
@@ -175,10 +175,14 @@ class _Loader:
 
     def _execute(self, name: str) -> None:
         if name in self.named:
-            self._feed(self.backup.pieces(self.named[name]))
+            self._feed(self._pieces(name))
+
+    def _pieces(self, name: str) -> Iterator[bytes]:
+        for piece in self.backup.pieces(self.named[name], lambda stored: self.meter.add(len(stored))):
+            self.meter.report()
+            yield piece
 
     def _feed(self, pieces: Iterable[bytes]) -> None:
-        self.backup.on_progress("loading the dump")
         clients.feed(clients.mysql_command(self.server.socket), pieces)
 
     def _files(self, suffix: str) -> list[str]:
@@ -189,7 +193,7 @@ class _Loader:
         yield dump_definitions.HEAD
         if not name.endswith(_SCHEMA):
             yield f"USE {identifier(name[len(DUMP) + 1 :].partition('.')[0])};\n".encode()
-        yield from self.backup.pieces(self.named[name]) if pieces is None else pieces
+        yield from self._pieces(name) if pieces is None else pieces
         yield b"\n"
 
     def _load_files(self, table_file: Callable[[str], Optional[Iterable[bytes]]] = lambda _name: None) -> None:

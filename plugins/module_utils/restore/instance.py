@@ -20,6 +20,8 @@ from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
 from ..backup import tablespace_keyring
+from ..backup.disk_space import used_by
+from ..backup.resources import Activity
 from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
@@ -84,18 +86,12 @@ class RestoredCopy:
     @property
     def size(self) -> int:
         """Return the bytes used by an earlier copy, which the next restore frees; 0 if the marker is missing."""
-        if not os.path.exists(os.path.join(self.directory, MARK)):
-            return 0
-        found = 0
-        for parent, _directories, names in os.walk(self.directory):
-            for name in names:
-                with contextlib.suppress(FileNotFoundError):
-                    found += os.lstat(os.path.join(parent, name)).st_blocks * 512
-        return found
+        return used_by(self.directory) if os.path.exists(os.path.join(self.directory, MARK)) else 0
 
     def _clear(self, *, within: float) -> None:
         """Delete everything except the marker, which must identify the directory as long as any file is left."""
-        self.stop(within=within)
+        # A clean shutdown would first write the whole buffer pool.
+        self.stop(within=within, how=signal.SIGKILL)
         durable_file.replace(os.path.join(self.directory, MARK), "", mode=0o600).close()
         # Delete restored.json first, so that a partly deleted copy is never taken for a complete one.
         for name in sorted(set(os.listdir(self.directory)) - {MARK}, key=lambda name: name != RESTORED):
@@ -211,7 +207,7 @@ class RestoredCopy:
         """
         return Session.connect("the restored copy", "localhost", 0, self.login(), within=within)
 
-    def stop(self, *, within: float) -> bool:
+    def stop(self, *, within: float, how: int = signal.SIGTERM) -> bool:
         """Stop mysqld, and return whether it was running.
 
         :raises HaError: ``own_server_failed``.
@@ -219,10 +215,10 @@ class RestoredCopy:
         pid = self.pid
         if not pid:
             return False
-        os.kill(pid, signal.SIGTERM)
-        deadline = time.monotonic() + within
+        os.kill(pid, how)
+        activity = Activity(pid, within)
         while self.pid:
-            if time.monotonic() > deadline:
+            if activity.has_stalled():
                 raise HaError("own_server_failed", f"timed out stopping the restored copy in {self.directory}")
             time.sleep(_POLL_INTERVAL)
         return True

@@ -14,10 +14,11 @@ from typing import Callable, Iterator, Optional, Sequence
 from ..backup.full.dump_accounts_and_programs import ACCOUNTS, TABLESPACES
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYDUMPER, File, Manifest
+from ..backup.packing import plain_name
 from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
 from ..binlog.transaction_scanner import MAX_KEPT_BYTES, TransactionScanner
-from .backup_files import BackupFiles, plain_name
+from .backup_files import BackupFiles
 from .search import SearchCriteria, affects_table
 
 _TABLE_FILES = re.compile(r"-schema(?:-triggers)?\.sql|(?:\.\d{5,})?\.sql")

@@ -16,7 +16,7 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..server.dialect import version_tuple
-from ..units import format_size
+from ..units import format_free_space, format_size
 from .backup_choice import by_preference, failed_verification, reaching_furthest, suits_donor, verification_warnings
 from .target import Before, Moment, Newest, Target, Through
 from .timeline_choice import choose_timeline
@@ -46,7 +46,8 @@ class HostFacts:
     """Facts about the restore host.
 
     ``mysqld``: its version; empty if it is not installed. ``loaders``: the installed programs. ``free``: free bytes in
-    the copy's file system. ``keyring``: its mysqld has ``component_keyring_file``.
+    the copy's file system; ``reserved``: those that the copy must leave.
+    ``keyring``: its mysqld has ``component_keyring_file``.
     """
 
     mysqld: str
@@ -54,6 +55,7 @@ class HostFacts:
     free: int
     has_key: bool = False
     keyring: bool = True
+    reserved: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -312,19 +314,24 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             {},
             "Install the complete MySQL server package on this host.",
         )
-    received = contents.status.position if contents.status else 0
-    logs = sum(received if passage.entry is None else passage.entry.size for passage in files)
-    # A dump's size excludes indexes.
-    data = max(full.data_size, full.source_size)
-    needed = int((data + logs) * SPARE) + REDO
-    if host.free < needed:
+    data, logs, needed = disk_space(found, contents, spec.target)
+    if host.free - host.reserved < needed:
         yield Reason(
             "disk_space_short",
-            f"not enough disk space: {format_size(host.free)} free, {format_size(needed)} needed for"
+            f"not enough disk space: {format_free_space(host.free, host.reserved)}, {format_size(needed)} needed for"
             f" {format_size(data)} of data, {format_size(logs)} of binlogs and {format_size(REDO)} of redo log",
-            {"free": host.free, "needed": needed},
+            {"free": host.free, "reserved": host.reserved, "needed": needed},
             "Free disk space, or restore to a larger file system: -e mysql_ha_restore_into=/mnt/large/restored/copy.",
         )
+
+
+def disk_space(found: RestorePlan, contents: Contents, target: Target) -> tuple[int, int, int]:
+    """Return the bytes of the copy's data, of the binlogs, and of all that the restore needs."""
+    received = contents.status.position if contents.status else 0
+    logs = sum(received if each.entry is None else each.entry.size for each in _files_up_to(found.files, target))
+    # A dump's size excludes indexes.
+    data = max(found.full.data_size - found.full.hole_size, found.full.source_size)
+    return data, logs, int((data + logs) * SPARE) + REDO
 
 
 def _versions(contents: Contents, files: Sequence[RollForwardFile]) -> Iterator[str]:

@@ -11,6 +11,7 @@ import time
 from typing import Callable, Sequence
 
 from ..backup.programs import find
+from ..backup.workers import Meter
 from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
 from ..errors import HaError
@@ -33,7 +34,7 @@ _NO_SUCH_ZONE = "Unknown or incorrect time zone"
 _STATUS_TABLES = ("replication_applier_status_by_worker", "replication_applier_status_by_coordinator")
 
 
-def options(directory: str, workers: int) -> tuple[str, ...]:
+def options(directory: str) -> tuple[str, ...]:
     """Return the mysqld options that locate the prepared relay logs and configure the applier."""
     return (
         f"--relay-log={os.path.join(directory, NAME)}",
@@ -42,7 +43,6 @@ def options(directory: str, workers: int) -> tuple[str, ...]:
         "--relay-log-recovery=OFF",
         # Also apply transactions that were originally written under this server_id.
         "--replicate-same-server-id=ON",
-        f"--replica-parallel-workers={workers}",
         "--replica-preserve-commit-order=ON",
         "--replica-max-allowed-packet=1G",
         "--replica-pending-jobs-size-max=1G",
@@ -68,6 +68,7 @@ class Replay:
     """Replays transactions until the server has exactly the target GTID set.
 
     :param stall_timeout: seconds without progress before failing.
+    :param is_idle: whether the server has done no work for that long. One ALTER TABLE may take many hours.
     :raises HaError: from both methods: ``replay_failed``, ``replay_inexact``, ``xa_prepare_missing``.
     """
 
@@ -79,7 +80,9 @@ class Replay:
         within: float,
         stall_timeout: float,
         on_progress: Callable[[str], None],
+        is_idle: Callable[[], bool] = lambda: True,
     ) -> None:
+        self._is_idle = is_idle
         self._session = session
         self._target_gtids = target_gtids
         self._within = within
@@ -133,19 +136,20 @@ class Replay:
     def _wait(self, check: Callable[[], None]) -> None:
         """Wait for the target GTID set. ``check`` is called on each poll and raises if the replay has failed."""
         total = left = len(self._target_gtids - self._applied())
-        last_progress = time.monotonic()
+        last_progress, meter = time.monotonic(), Meter(self._on_progress, "replaying binlogs", total, "transactions")
         while not wait_executed(self._session, str(self._target_gtids), timeout=_POLL_INTERVAL, statement=self._within):
             check()
             now_left = len(self._target_gtids - self._applied())
             if now_left != left:
                 left, last_progress = now_left, time.monotonic()
-            elif time.monotonic() - last_progress > self._stall_timeout:
+            elif time.monotonic() - last_progress > self._stall_timeout and self._is_idle():
                 raise HaError(
                     "replay_failed",
                     f"binlog replay stalled: no transaction was applied for {self._stall_timeout:.0f} s",
                     evidence={"left": left},
                 )
-            self._on_progress(f"replaying binlogs: {total - left} of {total} transactions")
+            meter.done = total - left
+            meter.report()
 
     def _check_gtids(self) -> None:
         applied, target_gtids = self._applied(), self._target_gtids

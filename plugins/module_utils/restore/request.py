@@ -33,7 +33,7 @@ class Request:
     :param tables: the only tables needed. They are restored on their own if possible; otherwise everything is.
     :param keeps_events_disabled: disable the events that were disabled on the primary at the time of the backup.
     :param server_options: more options for the finished copy's mysqld.
-    :param workers: number of applier threads and of reader threads.
+    :param workers: threads that load a dump and apply the binlog; 0 for one for each core, and at least four.
     :param program: path of mysqld, if it is not found by name.
     :param start_stopped: without a target, start the stopped copy of an earlier run although it may be outdated.
     """
@@ -45,7 +45,7 @@ class Request:
     without: Sequence[Gtid] = ()
     tables: Sequence[TableName] = ()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
-    workers: int = 4
+    workers: int = 0
     program: str = ""
     timeouts: Timeouts = Timeouts()
     keeps_events_disabled: bool = False

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Point-in-time recovery (PITR) into a separate server: plan, load, replay and verify the resulting GTID set.
 
-The backup repository is only read, and no cluster member is contacted.
+No backup is changed, and no cluster member is contacted.
 """
 
 from __future__ import annotations
@@ -11,7 +11,9 @@ import dataclasses
 import os
 from typing import Any, Callable, Iterator, Mapping, Optional
 
-from ..backup import background, programs
+from ..backup import background, jobs, programs
+from ..backup.disk_space import GAVE_WAY
+from ..backup.repository import Repository
 from ..errors import HaError
 from . import xa
 from .instance import RestoredCopy
@@ -52,7 +54,7 @@ def predict(request: Request) -> Prediction:
 
     :raises HaError: the restore was refused, or a binlog file cannot be read.
     """
-    with _translate_os_errors(request):
+    with translate_os_errors(request):
         return RestoreJob(request).predict()
 
 
@@ -105,12 +107,20 @@ def restore(request: Request, on_progress: Callable[[str], None]) -> dict[str, A
     :returns: the copy's metadata.
     :raises HaError: the restore was refused or failed. A failed restore leaves no valid copy; the next run starts over.
     """
-    with _translate_os_errors(request):
-        return RestoreJob(request, on_progress).restore()
+    repository = Repository.open(request.directory, request.cluster)
+    with translate_os_errors(request), jobs.running(repository, jobs.RESTORE, on_progress) as own:
+        job = RestoreJob(request, own.report)
+        try:
+            with job.space.claimed(own, job.size):
+                return job.restore()
+        except HaError as error:
+            if error.code == GAVE_WAY:
+                RestoredCopy(request.into).remove(within=request.timeouts.start)
+            raise
 
 
 @contextlib.contextmanager
-def _translate_os_errors(request: Request) -> Iterator[None]:
+def translate_os_errors(request: Request) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -160,7 +170,7 @@ def report(
     was_running = bool(RestoredCopy(request.into).pid)
     existing = None if under_way else find_existing_copy(request, check_only=check_only)
     if check_only:
-        with _translate_os_errors(request):
+        with translate_os_errors(request):
             plan_lines = (
                 [f"{request.into} already holds this copy"] if existing else RestoreJob(request).describe_plan()
             )
@@ -169,7 +179,7 @@ def report(
         return Report(not was_running, {"restored": existing, **_finished("")})
     if not pause_after:
         return Report(True, {"restored": restore(request, lambda _line: None), **_finished("")})
-    with _translate_os_errors(request):
+    with translate_os_errors(request):
         os.makedirs(progress_directory(request.into), mode=0o750, exist_ok=True)
     progress = background.follow_in_background(
         progress_directory(request.into),

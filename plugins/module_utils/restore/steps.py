@@ -13,8 +13,10 @@ import tempfile
 import time
 from typing import Any, Callable, Iterator, Sequence
 
-from ..backup import file_codec, key_usage, manifest, programs, tablespace_keyring
+from ..backup import file_codec, jobs, key_usage, manifest, manifest_file, programs, resources, tablespace_keyring
+from ..backup.contents import Contents, FullBackup
 from ..backup.coverage import RollForwardFile
+from ..backup.disk_space import DiskSpace, existing_ancestor
 from ..backup.prepared_xa import ArchiveSearch
 from ..backup.repository import FULL, Repository
 from ..backup.scratch_mysqld import ScratchMysqld
@@ -28,15 +30,15 @@ from ..server import scheduled_events
 from ..server import xa as server_xa
 from ..server.session import Session
 from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
-from .backup_files import BackupFiles
+from .backup_files import BackupFiles, damaged
 from .instance import LOGIN, RestoredCopy
-from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, RestorePlan, decide
+from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, RestorePlan, decide, disk_space
 from .relay_logs import RelayLogs, binlog_paths
 from .request import Request
 from .target import Before, Through, single_gtids
 
-_MEMORY_SHARE = 4
-_LEAST_MEMORY, _MOST_MEMORY = 128 << 20, 4 << 30
+_POOL_CHUNK, _POOL_INSTANCES = 128 << 20, 4
+_LEAST_WORKERS = 4
 _RESTORE_OPTIONS = (
     "--super-read-only=OFF",
     "--read-only=OFF",
@@ -73,12 +75,18 @@ class _Phases:
 class RestoreJob:
     """One restore. The constructor plans it and stores the result in ``plan``, which a fallback replaces.
 
+    ``size``: the bytes that the caller claims in ``space``.
+
     :raises HaError: the restore was refused (all reasons are in the evidence); from any method, it failed.
     :raises OSError: from any method, for the copy's directory.
     """
 
-    def __init__(self, request: Request, on_progress: Callable[[str], None] = lambda _line: None) -> None:
-        self._request = request
+    def __init__(
+        self, request: Request, on_progress: Callable[[str], None] = lambda _line: None, kind: str = jobs.RESTORE
+    ) -> None:
+        """:param kind: the job that the restore is a part of, which decides its claim to disk space."""
+        workers = max(request.workers, 0) or max(resources.cores(), _LEAST_WORKERS)
+        self._request = dataclasses.replace(request, workers=workers)
         self._on_progress = on_progress
         self._phases = _Phases()
         self._repository = Repository.open(request.directory, request.cluster)
@@ -86,22 +94,36 @@ class RestoreJob:
         self._copy = RestoredCopy(request.into)
         self._mysqld = programs.program_of("mysqld", request.program)
         self._without = union(gtid.as_set() for gtid in request.without)
-        free_bytes = shutil.disk_usage(_existing_ancestor(request.into)).free + self._copy.size
+        self.space = DiskSpace(self._repository, kind, request.into)
         host = HostFacts(
             self._mysqld.version,
             frozenset(filter(programs.find, PROGRAMS)),
-            free_bytes,
+            self.space.free() + self._copy.size,
+            reserved=self.space.reserved(),
             has_key=request.key is not None,
             keyring=tablespace_keyring.is_available(self._mysqld.path),
         )
-        verdict = decide(self._contents, request.spec, host, self._without)
-        if isinstance(verdict, Refusal):
-            raise verdict.as_error()
+
+        def planned(contents: Contents) -> RestorePlan:
+            verdict = decide(contents, request.spec, host, self._without)
+            if isinstance(verdict, Refusal):
+                raise verdict.as_error()
+            return verdict
+
         self._failures: list[fallback.Failure] = []
-        self._use(verdict)
+        self._use(planned(manifest_file.choose(self._repository, self._contents, lambda each: planned(each).full.name)))
 
     def _use(self, plan: RestorePlan) -> None:
-        self.plan = plan
+        inspected = manifest_file.inspect(self._repository, FullBackup(plan.full))
+        self.plan, self._problem = dataclasses.replace(plan, full=inspected.manifest), inspected.problem
+        if self._problem:
+            return
+        data, logs, self.size = disk_space(plan, self._contents, self._request.spec.target)
+        self._sizing = (
+            f"--innodb-buffer-pool-size={buffer_pool_size(data + logs, resources.available_memory())}",
+            f"--innodb-buffer-pool-instances={_POOL_INSTANCES}",
+            f"--replica-parallel-workers={self._request.workers}",
+        )
         tables = partial_restore.stored_names(plan.full, self._request.tables)
         self._request = dataclasses.replace(self._request, tables=tables)
         directory = os.path.join(self._repository.directory, FULL, plan.full.name)
@@ -115,7 +137,7 @@ class RestoreJob:
         """Describe the plan, and any later transactions on the tables of skipped ones. Leaves nothing on disk."""
         if not self._without:
             return [self.plan.sentence, *self.plan.warnings]
-        with tempfile.TemporaryDirectory(dir=_existing_ancestor(os.path.dirname(self._request.into))) as parent:
+        with tempfile.TemporaryDirectory(dir=existing_ancestor(os.path.dirname(self._request.into))) as parent:
             return [
                 self.plan.sentence,
                 *self.plan.warnings,
@@ -156,6 +178,8 @@ class RestoreJob:
                 self._use(following)
 
     def _restore_from_backup(self) -> dict[str, Any]:
+        if self._problem:
+            raise damaged(os.path.join(self._repository.full, self.plan.full.name, ""), self._problem)
         only = self._partial_restore_files()
         self._phases.end("deciding")
         try:
@@ -189,7 +213,9 @@ class RestoreJob:
             only = ()
         self._phases.end("stream")
         reach("restore:read")
-        self._backup.check(only or full.files)
+        if full.method not in manifest.PHYSICAL:
+            # Loading takes far longer than this, and no damaged statement may run.
+            self._backup.check(only or full.files)
         with ScratchMysqld(self._mysqld.path, self._copy.data, full.settings, self._copy.directory) as server:
             loaded = self._load(server, only, relay)
             self._phases.end("full_backup")
@@ -197,6 +223,7 @@ class RestoreJob:
             prepared = self._replay(server, relay, at_backup, partial=bool(only))
             self._phases.end("executing")
             reach("restore:executed")
+            self._on_progress("flushing the copy to disk, and restarting it")
             server.stop(within=request.timeouts.start)
         shutil.rmtree(relay.directory)
         moment = relay.last_at / 1e6 if relay.last else full.finished_at
@@ -223,6 +250,7 @@ class RestoreJob:
             "asked": request.asked,
             "options": [
                 *(f"--{name.replace('_', '-')}={value}" for name, value in full.settings.items()),
+                *self._sizing,
                 *request.server_options,
             ],
         }
@@ -288,7 +316,8 @@ class RestoreJob:
             self._backup.unpack(full.files, self._copy.directory)
         else:
             server.initialise()
-        server.start(*replay.options(relay.directory, self._request.workers), *_RESTORE_OPTIONS, _buffer_pool_option())
+        self._on_progress("starting a server on the copy")
+        server.start(*replay.options(relay.directory), *_RESTORE_OPTIONS, *self._sizing)
         server.session(start_within=start).close()
         if physical:
             return dump.LoadResult()
@@ -319,6 +348,7 @@ class RestoreJob:
             within=within,
             stall_timeout=request.timeouts.still,
             on_progress=self._on_progress,
+            is_idle=server.activity(request.timeouts.still).has_stalled,
         )
         if relay.gtids and request.spec.replay == MYSQLBINLOG:
             replayer.by_client(relay, mysql)
@@ -329,16 +359,11 @@ class RestoreJob:
         return prepared
 
 
-def _existing_ancestor(path: str) -> str:
-    """Return the directory itself, or its nearest existing ancestor."""
-    while not os.path.isdir(path):
-        path = os.path.dirname(path) or "/"
-    return path
-
-
-def _buffer_pool_option() -> str:
-    total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    return f"--innodb-buffer-pool-size={max(_LEAST_MEMORY, min(total // _MEMORY_SHARE, _MOST_MEMORY))}"
+def buffer_pool_size(data: int, available: int) -> int:
+    """Return half of the available memory, or less if the data fits, in units that MySQL does not round up."""
+    size = min(data + _POOL_CHUNK - 1, available // 2)
+    unit = _POOL_CHUNK * (_POOL_INSTANCES if size > 1 << 30 else 1)
+    return max(size // unit * unit, _POOL_CHUNK)
 
 
 def _enable_accounts(

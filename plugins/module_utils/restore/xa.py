@@ -10,12 +10,13 @@ from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 from ..backup import file_codec, prepared_xa
 from ..backup.manifest import PHYSICAL, File, Manifest
+from ..backup.packing import plain_name
 from ..backup.prepared_xa import ArchiveSearch, Prepares, listed
 from ..binlog import xa
 from ..binlog.files import membership
 from ..errors import HaError
 from ..gtid import GtidSet
-from .backup_files import BackupFiles, plain_name
+from .backup_files import BackupFiles
 
 _UNRECORDED_SEARCH = 64 << 20
 """Bytes of binlog before a dump without a record that are searched for transactions that stay prepared."""

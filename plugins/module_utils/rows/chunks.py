@@ -8,10 +8,10 @@ into a chunk. Boundaries of a single integer key are computed, which costs nothi
 from __future__ import annotations
 
 import dataclasses
-from typing import Optional
+from typing import Any, Optional, Sequence
 
-from ..rows.layout import NAMED, WHOLE, Layout
-from ..rows.lookup import Bound
+from .layout import NAMED, WHOLE, ColumnFacts, Layout
+from .lookup import Bound, Statement, quoted
 
 LEAST, MOST = 1_000, 100_000
 """Minimum and maximum rows per chunk."""
@@ -19,6 +19,8 @@ _FIRST = 10_000
 _GROWTH = 4.0
 SPARSE = 4
 """Key values per row above which a key is too sparse to estimate row counts from."""
+COUNT = "COALESCE(SUM(1), 0) AS number"
+"""Counts rows. Unlike COUNT(*), which InnoDB does internally, it shows progress to a ``StallTimeout``."""
 
 
 def has_integer_key(layout: Layout) -> bool:
@@ -31,6 +33,18 @@ def has_ordered_key(layout: Layout) -> bool:
     """Return whether the key supports range scans. ENUM and SET do not: their index is ordered by number."""
     key = layout.key_columns
     return bool(key) and not any(column.data_type in NAMED for column in key)
+
+
+def nth_row(table: str, key: Sequence[ColumnFacts], number: int) -> str:
+    """Return the clauses that select row ``number`` in the order of a key."""
+    # Qualify the columns: one may have the same name as an alias such as k0.
+    order = ", ".join(f"{quoted(table)}.{quoted(column.name)}" for column in key)
+    return f"ORDER BY {order} LIMIT 1 OFFSET {max(number, 1) - 1}"
+
+
+def statement(sql: str, values: tuple[Any, ...]) -> Statement:
+    # Percent signs are doubled only in a statement with bound values.
+    return sql if values else sql.replace("%%", "%"), values
 
 
 class ChunkSize:

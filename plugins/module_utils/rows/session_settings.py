@@ -22,6 +22,8 @@ _SETTINGS: Mapping[str, Any] = {
 """Settings that make both servers read and compare values identically: TIMESTAMP in UTC, zero and invalid dates as
 stored, only committed rows and all of them. Lock waits are short so that other sessions are not blocked. Generated
 invisible primary keys are also shown, if the server has that setting."""
+NO_EXECUTION_LIMIT = "/*+ MAX_EXECUTION_TIME(4294967295) */"
+"""The hint for a SELECT with a ``StallTimeout`` in such a session. A limit of 0 would mean the session's."""
 _LEAST_PACKET = 2 * LARGEST_TEXT
 _KILLED_BEFORE = 0.9
 """Fraction of the timeout after which the server aborts a statement, before the connection is dropped."""

@@ -20,6 +20,7 @@ _MOVE = (
     "To verify in another directory, set backup_verification_into in the inventory and run the playbook"
     " lossless.mysql_ha.backup."
 )
+CONTINUES = f"The next scheduled run continues. To continue now, run {_AGAIN}."
 UNUSABLE_DIRECTORY = f"Free disk space, or correct the directory's permissions. {_MOVE}"
 _BY_CODE: Mapping[str, str] = {
     "disk_space_short": f"Free disk space. {_MOVE}",

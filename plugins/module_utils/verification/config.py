@@ -9,9 +9,11 @@ from typing import Any, Mapping
 from ..backup.file_codec import read_key
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
 from ..consistency.business import assertions
+from ..consistency.config import parse_limits
 from ..consistency.report.files import ReportDestination
 from ..server.session import Login
 from ..server.state import Member
+from .reference import PRIMARY, REPLICA
 from .run import Request
 
 PATH = "/etc/lossless-mysql-ha/backup/verification.json"
@@ -45,7 +47,9 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "ca": (str, ""),
     "key_file": (str, ""),
     "program": (str, ""),
-    "workers": (int, 4),
+    "workers": (int, 0),
+    "limits": (dict, {}),
+    "compare_with": (str, PRIMARY),
     "include": (list, []),
     "exclude": (list, []),
     "assertions": (list, []),
@@ -64,12 +68,15 @@ def load(path: str) -> Config:
     document.require_absolute(
         values, "directory", "into", "report_directory", "metrics_directory", "key_file", "program"
     )
-    for key, most in {"server_id": 4294967295, "workers": 1024}.items():
-        if not 1 <= values[key] <= most:
-            raise document.invalid((key,), f"{key} must be between 1 and {most}")
+    for key, least, most in (("server_id", 1, 4294967295), ("workers", 0, 1024)):
+        if not least <= values[key] <= most:
+            raise document.invalid((key,), f"{key} must be between {least} and {most}")
     members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL))
     if not members:
         raise document.invalid(("members",), "members is empty")
+    choices = (PRIMARY, REPLICA, *(each.name for each in members if not each.replication_delay))
+    if values["compare_with"] not in choices:
+        raise document.invalid(("compare_with",), f"compare_with must be one of {', '.join(choices)}")
     for key in ("include", "exclude"):
         for number, pattern in enumerate(values[key]):
             document.require_kind(pattern, (key, number), str)
@@ -91,6 +98,8 @@ def load(path: str) -> Config:
         key=read_key(values["key_file"]) if values["key_file"] else None,
         workers=values["workers"],
         program=values["program"],
+        limits=parse_limits(document, values["limits"]),
+        compare_with=values["compare_with"],
     )
     place = ReportDestination(values["report_directory"], values["cluster"], RUN, values["metrics_directory"])
     return Config(request, place)

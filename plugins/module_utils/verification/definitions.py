@@ -37,6 +37,7 @@ def compare(
     include: Sequence[str] = (),
     exclude: Sequence[str] = (),
     physical: bool,
+    in_schemas: Optional[Sequence[str]] = None,
 ) -> list[TableResult]:
     """Return a result for each object that is not known to be the same.
 
@@ -45,6 +46,7 @@ def compare(
     :param catch_up: waits until the copy has the primary's transactions.
     :param name: of the copy, for the results.
     :param physical: the backup is a copy of files, so it also has what cannot be read exactly.
+    :param in_schemas: None for all.
     """
 
     def read(reader: Reader, schemas: Optional[Sequence[str]]) -> dict[Key, Definition]:
@@ -57,7 +59,7 @@ def compare(
     results: list[TableResult] = []
     suspects: dict[Key, list[str]] = {}
     for number in range(_ROUNDS):
-        schemas = sorted({key[1] for key in suspects}) if number else None
+        schemas = sorted({key[1] for key in suspects}) if number else in_schemas
         expected = read(primary, schemas)
         catch_up()
         found = read(copy, schemas)

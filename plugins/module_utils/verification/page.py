@@ -14,6 +14,8 @@ from ..consistency.report.style import BAD, FRAME, NOTICE, WELL
 from ..html_frame import icon
 from ..units import format_duration, format_size
 
+UNFINISHED = "unfinished"
+"""The verdict when the time budget is used up."""
 PHASES: Mapping[str, str] = {
     "deciding": "Planning the restore",
     "stream": "Reading the archived binlogs",
@@ -21,7 +23,7 @@ PHASES: Mapping[str, str] = {
     "executing": "Replaying the binlogs",
     "settling": "Flushing to disk",
     "starting": "Starting the server",
-    "catching_up": "Catching up with the primary",
+    "catching_up": "Catching up with the cluster",
     "comparing": "Comparing every row",
     "tearing_down": "Removing the copy",
 }
@@ -38,8 +40,15 @@ def headline(report: Mapping[str, Any]) -> str:
     """Return the result as one sentence, also used in the systemd journal."""
     if report["verdict"] == PASS:
         return (
-            f"{report['backup']} was restored in {format_duration(recovery_seconds(report))} and matches the primary:"
+            f"{report['backup']} was restored in {format_duration(recovery_seconds(report))} and matches"
+            f" {report.get('compared_with', 'the primary')}:"
             f" {format_count(report['tables_compared'], 'table')}, {format_count(report['rows_compared'], 'row')}"
+        )
+    if report["verdict"] == UNFINISHED:
+        return (
+            f"{report['backup']} is not verified yet: the time budget ended after"
+            f" {format_count(report['tables_compared'], 'table')} and {format_count(report['rows_compared'], 'row')},"
+            " with no difference so far"
         )
     if report["tried"]:
         return f"{report['backup']} failed verification: {report['verdict']}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Optional, Sequence
 
+from ..backup.catalogue import DAY
 from ..backup.contents import FullBackup
 
 
@@ -25,3 +26,16 @@ def next_backup(fulls: Sequence[FullBackup], able: frozenset[str], name: str = "
         key=lambda full: (-tried[full.manifest.method], full.manifest.finished_at, full.name),
         default=None,
     )
+
+
+def untried(fulls: Sequence[FullBackup], able: frozenset[str]) -> list[FullBackup]:
+    """Return the newest backup of each method that this host can load, unless its verification was attempted."""
+    usable = sorted((full for full in fulls if not full.problem), key=lambda full: full.manifest.finished_at)
+    newest = {full.manifest.method: full for full in usable if full.manifest.method in able}
+    return [full for full in newest.values() if not full.proofs]
+
+
+def has_followed_a_backup(fulls: Sequence[FullBackup], paused_at: float, now: float) -> bool:
+    """Return whether a backup finished within the last day, and a verification has run since."""
+    taken_at = max((full.manifest.finished_at for full in fulls), default=0.0)
+    return now - DAY < taken_at <= max((paused_at, *(proof.at for full in fulls for proof in full.proofs)))

@@ -2,9 +2,15 @@
 """Run one restore verification, started by a timer: ``python3 -m ...module_utils.verification.service --config PATH``.
 
 ``--check`` only validates the configuration; ``--backup NAME`` verifies that backup instead of the next in rotation.
+The timers use three more names. With these, a used-up time budget is no failure:
+
+* ``after-backup``: verify every new backup;
+* ``nightly``: verify the next one, unless that has followed a backup within the last day;
+* ``scheduled``: verify the next one.
+
 Exit codes:
 
-* 0: a backup was restored and matches the live primary;
+* 0: a backup was restored and matches the live cluster;
 * 1: it was not restored or does not match; the report gives the cause;
 * 75: there was nothing to restore, or the result could not be stored;
 * 78: the configuration is invalid.
@@ -28,7 +34,7 @@ from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser
 from . import config, page, run
 
 NOT_PROVEN = 1
-NEXT = "next"
+NEXT, AFTER_BACKUP, NIGHTLY, SCHEDULED = "next", "after-backup", "nightly", "scheduled"
 REPORT = "restore"
 """Suffix of the report file names, after the cluster name."""
 _PROGRESS_INTERVAL = 60.0
@@ -36,21 +42,34 @@ _PROGRESS_INTERVAL = 60.0
 Logger = Callable[[str], None]
 
 
-def work(settings: config.Config, log: Logger) -> int:
-    """Verify a backup, log the result and write the reports. Return the exit code."""
+def work(settings: config.Config, log: Logger, occasion: str = NEXT) -> int:
+    """Verify what is due, log the results and write the reports. Return the exit code."""
+    request, code, verified = settings.request, 0, set()
     try:
-        outcome = run.verify(settings.request, _rate_limited(log))
-        log(page.headline(outcome.report))
-        if not outcome.passed:
-            log(outcome.report["next_step"])
-        compared = ""
-        if outcome.compared is not None:
-            compared = files.write(outcome.compared, settings.place).page
-        log(f"report: {write(outcome.report, settings.place, compared)}")
+        if occasion == NIGHTLY and not run.is_nightly_run_due(request):
+            log("nothing to do: verification follows the full backup")
+            return 0
+        while True:
+            name, passed, unfinished = _verify_one(settings, log)
+            if not passed and not (unfinished and occasion != NEXT):
+                code = NOT_PROVEN
+            # Another schedule may have finished a backup meanwhile. A time budget is granted only once.
+            if occasion != AFTER_BACKUP or request.limits.within or name in verified or not run.has_new_backup(request):
+                return code
+            verified.add(name)
     except HaError as error:
         log(str(error))
         return EXIT_TEMPFAIL
-    return 0 if outcome.passed else NOT_PROVEN
+
+
+def _verify_one(settings: config.Config, log: Logger) -> tuple[str, bool, bool]:
+    outcome = run.verify(settings.request, _rate_limited(log))
+    log(page.headline(outcome.report))
+    if not outcome.passed:
+        log(outcome.report["next_step"])
+    compared = files.write(outcome.compared, settings.place).page if outcome.compared is not None else ""
+    log(f"report: {write(outcome.report, settings.place, compared)}")
+    return outcome.report["backup"], outcome.passed, outcome.unfinished
 
 
 def write(report: Mapping[str, Any], place: files.ReportDestination, compared: str) -> str:
@@ -107,9 +126,10 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return EXIT_CONFIG
     if options.check:
         return 0
-    request = dataclasses.replace(settings.request, backup="" if options.backup == NEXT else options.backup)
+    is_name = options.backup not in (NEXT, AFTER_BACKUP, NIGHTLY, SCHEDULED)
+    request = dataclasses.replace(settings.request, backup=options.backup if is_name else "")
     with signals.as_exit():
-        return work(dataclasses.replace(settings, request=request), _log)
+        return work(dataclasses.replace(settings, request=request), _log, NEXT if is_name else options.backup)
 
 
 if __name__ == "__main__":

@@ -27,7 +27,9 @@ backup_keep_fulls: 2
 backup_retention_on_calendar: "*-*-* 05:10:00"
 
 # --- restore verification ---
-backup_verification_on_calendar: "*-*-* 03:40:00"
+backup_verification_on_calendar: after_backup
+backup_verification_compare_with: primary
+backup_verification_limits: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_limits') }}"
 backup_verification_into: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') | dirname }}/verification"
 backup_verification_include: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_include') }}"
 backup_verification_exclude: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_exclude') }}"

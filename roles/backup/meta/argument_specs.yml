@@ -45,7 +45,7 @@ argument_specs:
           - The full backup schedules. Each has C(name) (lowercase letters, digits and underscores, starting with a
             letter) and C(on_calendar) (a C(systemd.time) calendar expression). C(method) is V(clone) (the default),
             V(mydumper) or V(mysqldump); the role installs its program.
-          - C(source), C(program), C(compress), C(checksums), C(threads), C(data_bandwidth) and C(network_bandwidth)
+          - C(source), C(program), C(compress), C(checksums), C(threads), C(workers), C(data_bandwidth) and C(network_bandwidth)
             are as in M(lossless.mysql_ha.mysql_backup). C(tries) is the number of attempts, ten minutes apart, before
             the backup fails.
           - The default is one clone every night. With an empty list no full backup is taken, so nothing can be
@@ -97,11 +97,21 @@ argument_specs:
         type: str
       backup_verification_on_calendar:
         description:
-          - When a full backup is restored and compared with the live primary, as a C(systemd.time) calendar
-            expression. The backup methods take turns. Needs C(mysqld) on this host, which the method V(clone)
-            installs, and disk space for all data.
+          - When a full backup is restored and compared with the live cluster. Needs C(mysqld) on this host, which the
+            method V(clone) installs, and disk space for all data.
+          - V(after_backup) verifies each scheduled backup when it is complete, and the next in rotation at 03:40 if the
+            last day had none. Any other value is a C(systemd.time) calendar expression.
           - Empty disables verification, as does an empty O(backup_fulls).
         type: str
+      backup_verification_compare_with:
+        description:
+          - The server whose rows are read, V(primary), V(replica) for any healthy replica, or the name of a member.
+        type: str
+      backup_verification_limits:
+        description:
+          - The limits of the comparison, as in docs/consistency.md. C(max_threads_running) and C(max_latency) throttle
+            it. C(within) is its time budget in seconds, after which the next run continues.
+        type: dict
       backup_verification_into:
         description:
           - The directory of the temporary restored copy, which is removed afterwards. Reports go to the sibling

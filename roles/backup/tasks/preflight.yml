@@ -77,7 +77,7 @@
 - name: Preflight | Validate the calendar expressions
   ansible.builtin.command:
     argv: [systemd-analyze, calendar, "{{ __backup_item }}"]
-  loop: "{{ ([backup_retention_on_calendar] + [backup_verification_on_calendar] | select | list + (__backup_calendars.values() | list)) | unique }}"
+  loop: "{{ ([backup_retention_on_calendar] + [__backup_verification_calendar] | select | list + (__backup_calendars.values() | list)) | unique }}"
   loop_control:
     loop_var: __backup_item
   changed_when: false

@@ -18,6 +18,7 @@ __backup_full_keys:
   - compress
   - checksums
   - threads
+  - workers
   - data_bandwidth
   - network_bandwidth
   - tries
@@ -43,6 +44,8 @@ __backup_checks:
   verification: "{{ __backup_check | replace(__backup_package, __backup_verification_package) }}.service --check --config %s"
 __backup_verification_package: "{{ __backup_package | replace('.backup', '.verification') }}"
 __backup_is_verified: "{{ backup_verification_on_calendar != '' and __backup_fulls | length > 0 }}"
+__backup_verification_follows: "{{ backup_verification_on_calendar == 'after_backup' }}"
+__backup_verification_calendar: "{{ '*-*-* 03:40:00' if __backup_verification_follows else backup_verification_on_calendar }}"
 __backup_stream_file:
   cluster: "{{ backup_cluster }}"
   directory: "{{ backup_directory }}"
@@ -100,6 +103,8 @@ __backup_verification_file:
   include: "{{ backup_verification_include }}"
   exclude: "{{ backup_verification_exclude }}"
   assertions: "{{ backup_verification_assertions }}"
+  limits: "{{ lookup('lossless.mysql_ha.value', 'backup_verification_limits') }}"
+  compare_with: "{{ backup_verification_compare_with }}"
   report_directory: "{{ backup_verification_into | dirname }}/reports"
 
 # The binlog archiver connects to the members as a replica does.

@@ -40,7 +40,8 @@ class Shelf:
 
     def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
         top = self.place / under
-        found = [path for path in top.rglob("*") if path.is_file() and path.relative_to(top).parts[0] not in without]
+        skipped = {path for pattern in without for path in top.glob(pattern)}
+        found = [path for path in top.rglob("*") if path.is_file() and skipped.isdisjoint(path.parents)]
         return {path.relative_to(self.place).as_posix(): path.stat().st_size for path in found}
 
     def put(self, directory: str) -> None:
@@ -104,6 +105,16 @@ def written(world: World, place: Path) -> Repository:
         # A schema without tables.
         (place / "full" / backup.full.name / "data" / "empty").mkdir()
     return repository
+
+
+def add_tables(place: Path, name: str, number: int) -> None:
+    """Add that many files to a backup."""
+    top = place / "full" / name
+    about = manifest.parse((top / "manifest.json").read_text())
+    files = [manifest.File(f"data/t{each}.ibd", 1, hashlib.sha256(b"x").hexdigest()) for each in range(number)]
+    for file in files:
+        (top / file.path).write_bytes(b"x")
+    (top / "manifest.json").write_text(manifest.text(dataclasses.replace(about, files=(*about.files, *files))))
 
 
 def small() -> World:

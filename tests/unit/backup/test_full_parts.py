@@ -144,7 +144,9 @@ def dumped(
         throttle=Throttle(data, threads=2),
         readers=1,
         codec=file_codec.FileCodec(),
-        timeouts=SimpleNamespace(statement=1.0, copy=1.0),
+        timeouts=SimpleNamespace(statement=1.0, table=1.0),
+        workers=1,
+        data=0,
         report_progress=lambda _line: None,
     )
     return logical.mydumper(job)
@@ -226,7 +228,7 @@ def test_every_file_is_finalized_with_checksum(
         (tmp_path / name).write_bytes(data)
     ready = manifest.File("dump.sql", 3, "aa")
     (tmp_path / "dump.sql").write_bytes(b"zzz")
-    files, total = finalize.finalize_files(str(tmp_path), codec, (ready,), threads=2)
+    files, total, _holes = finalize.finalize_files(str(tmp_path), codec, (ready,), threads=2)
     assert total == sum(map(len, wanted.values())) and ready in files and len(files) == 4
     assert {str(each.relative_to(tmp_path)) for each in tmp_path.rglob("*") if each.is_file()} == {
         f.path for f in files

@@ -64,7 +64,7 @@ def test_manifest_round_trip() -> None:
         "n", "c", manifest.CLONE, "t", *server, 1.0, 2.0, 3, 4, (file,), (table,), settings=settings
     )
     assert manifest.parse(manifest.text(made)) == made
-    for text in ("", "{}", manifest.text(made)[:-9], manifest.text(made).replace('"format": 1', '"format": 2')):
+    for text in ("", "{}", manifest.text(made)[:-9], manifest.text(made).replace('"format": 1', '"format": 3')):
         with pytest.raises(HaError):
             manifest.parse(text)
     assert manifest.proofs([json.dumps(dataclasses.asdict(manifest.Proof(1.0, "pass")))]) == (

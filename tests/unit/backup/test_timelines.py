@@ -156,7 +156,8 @@ def test_backup_belongs_to_a_timeline_by_its_transactions_not_only_its_time():
 
 def test_verification_never_chooses_a_backup_with_discarded_transactions(monkeypatch):
     cluster = RolledBack()
-    monkeypatch.setattr(verification.repository_reader, "read", lambda _repository: cluster.contents)
+    monkeypatch.setattr(verification.repository_reader, "read_after_transfer", lambda _repository: cluster.contents)
+    monkeypatch.setattr(verification.jobs, "paused", lambda _repository: None)
     request = verification.Request("/r", "c", "/copy", (), None, None, 1)
     assert verification._choose_backup(None, request).name == next(iter(cluster.backups))
     with pytest.raises(HaError, match="changes that a rollback discarded"):

@@ -18,12 +18,12 @@ from unittest import mock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import (
     chunk_compare,
-    chunks,
     run,
     table_check,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import pool as pools
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import (

@@ -16,19 +16,17 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import (
     checkpoint,
-    chunks,
     connections,
     findings,
     run,
     table_check,
-    tables,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import summary
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import session_settings
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import chunks, layout_reader, session_settings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import (
@@ -720,7 +718,9 @@ def test_mutant_layouts_that_are_never_different(monkeypatch: pytest.MonkeyPatch
 
 
 def test_mutant_views_are_tables(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(tables, "_IS_TABLE", "SELECT 'BASE TABLE' FROM information_schema.STATISTICS, TABLE_NAME = %s")
+    monkeypatch.setattr(
+        layout_reader, "_IS_TABLE", "SELECT 'BASE TABLE' FROM information_schema.STATISTICS, TABLE_NAME = %s"
+    )
     (view,) = [case for case in BAD if "view" in case.name]
     fails(test_fault_gets_its_verdict_and_stops_nothing_else, view, "whole")
 

@@ -9,12 +9,13 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import tables as room
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.tables import (
-    layout,
     select_tables,
     tables,
     unmatched_patterns,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import layout_reader
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import COLUMNS, UNIQUE_KEYS
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout_reader import read_layout
 
 THERE = [
     TableName(*each.split("/"))
@@ -79,8 +80,8 @@ KEY = {"name": "PRIMARY", "part": "id", "prefix": None, "nullable": ""}
 )
 def test_only_base_tables_have_a_layout(kind: str | None, there: bool) -> None:
     rows = [{"kind": kind}] if kind else []
-    fake = Fake({room._IS_TABLE: rows, COLUMNS: [COLUMN], UNIQUE_KEYS: [KEY]})
-    found = layout(fake, TableName("s", "t"), within=1.0)  # type: ignore[arg-type]
+    fake = Fake({layout_reader._IS_TABLE: rows, COLUMNS: [COLUMN], UNIQUE_KEYS: [KEY]})
+    found = read_layout(fake, TableName("s", "t"), within=1.0)  # type: ignore[arg-type]
     assert (found is not None) is there
     assert found is None or found.key == ("id",)
     assert set(fake.values) == {("s", "t")}

@@ -12,11 +12,12 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.cascades import Cascades
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunks, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import prepare as recent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import (
     Held,

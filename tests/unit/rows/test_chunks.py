@@ -8,7 +8,7 @@ import itertools
 from typing import Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chunks import (
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.chunks import (
     LEAST,
     MOST,
     SPARSE,

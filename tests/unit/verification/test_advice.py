@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
@@ -24,7 +25,7 @@ def test_differing_copy_is_not_treated_as_a_replica(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(run._Run, "_restore_and_compare", lambda _self: compared)
     monkeypatch.setattr(run._Run, "_require_same_timeline", lambda _self: None)
     backup = full(1.0, "mysqldump")
-    outcome = run._Run(REQUEST, backup, print).outcome()
+    outcome = run._Run(REQUEST, backup, mock.Mock()).outcome()
     for text in (outcome.report["next_step"], formatting.advice(outcome.compared or {})):
         assert "promote" not in text and "playbook rebuild" not in text
         assert f"taken from {backup.manifest.source}" in text and "mysql_ha_verify_backup" in text
@@ -47,7 +48,6 @@ def test_only_the_backups_own_error_counts_against_it(
     def restore(*_arguments: Any) -> None:
         raise HaError(code, message, next_step="as for a restore")
 
-    monkeypatch.setattr(run.restoring, "plan", lambda _request: None)
-    monkeypatch.setattr(run.restoring, "restore", restore)
-    report = run._Run(REQUEST, full(1.0, "clone"), print).outcome().report
+    monkeypatch.setattr(run, "RestoreJob", lambda *_arguments: mock.MagicMock(restore=restore))
+    report = run._Run(REQUEST, full(1.0, "clone"), mock.Mock()).outcome().report
     assert report["tried"] is conclusive and advice in report["next_step"]

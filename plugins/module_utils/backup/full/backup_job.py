@@ -8,6 +8,7 @@ from typing import Callable, Optional, Sequence
 
 from ...clone.copy import Throttle
 from ...gtid import GtidSet
+from ...server.deadline import StallTimeout
 from ...server.session import Login, Session
 from ...server.state import Member
 from ...server.xa import Prepared
@@ -19,14 +20,19 @@ from ..manifest import File, Table
 class Timeouts:
     """Timeouts in seconds.
 
-    ``statement``: for one statement; ``start``: for the local mysqld; ``copy``: for the whole copy; ``lock``: for
-    another backup or for retention to release the repository.
+    ``statement``: for one statement; ``start``: without progress, for the local mysqld and for reading rows; ``copy``:
+    without progress, for the copy; ``lock``: for another backup or for retention to release the repository.
     """
 
     statement: float = 15.0
-    start: float = 300.0
+    start: float = 600.0
     copy: float = 86400.0
     lock: float = 0.0
+
+    @property
+    def table(self) -> float:
+        """Return the timeout of a statement that reads rows."""
+        return StallTimeout(min(self.start, self.copy))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,7 +41,8 @@ class BackupJob:
 
     :param directory: the target directory, which exists and is empty.
     :param connect: opens another connection to the source.
-    :param readers: the number of sessions that read in parallel.
+    :param readers: the number of sessions that read the source in parallel; ``workers``: threads on this host.
+    :param data: the expected size of the copy before compression, in bytes.
     :param report_progress: called with a line of progress.
     """
 
@@ -52,6 +59,7 @@ class BackupJob:
     timeouts: Timeouts
     data: int
     report_progress: Callable[[str], None]
+    workers: int = 2
 
 
 @dataclasses.dataclass(frozen=True)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import re
 from typing import Any, Mapping
 
@@ -19,7 +20,6 @@ from .run import Request
 
 _NEXT_STEP = "Correct the variables of the backup role and run it again."
 _MISSING_HINT = "Run the backup role, which writes this file."
-_LOCK_TIMEOUT = 86400.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,6 +44,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "key_file": (str, ""),
     "checksums": (bool, True),
     "threads": (int, 2),
+    "workers": (int, 0),
     "data_bandwidth": (int, 0),
     "network_bandwidth": (int, 0),
     "tries": (int, 3),
@@ -63,7 +64,7 @@ def load(path: str) -> Config:
         raise document.invalid(("schedule",), "schedule must consist of lowercase letters, digits and underscores")
     if values["method"] not in METHODS:
         raise document.invalid(("method",), f"method must be one of {', '.join(METHODS)}")
-    for key, minimum in {"threads": 1, "tries": 1, "data_bandwidth": 0, "network_bandwidth": 0}.items():
+    for key, minimum in {"threads": 1, "workers": 0, "tries": 1, "data_bandwidth": 0, "network_bandwidth": 0}.items():
         if values[key] < minimum:
             raise document.invalid((key,), f"{key} must be at least {minimum}")
     members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL))
@@ -76,9 +77,10 @@ def load(path: str) -> Config:
         key=read_key(values["key_file"]) if values["key_file"] else None,
         checksums=values["checksums"],
         threads=values["threads"],
+        workers=values["workers"],
         program=values["program"],
         throttle=Throttle(values["data_bandwidth"], values["network_bandwidth"], values["threads"]),
-        timeouts=Timeouts(start=600.0, lock=_LOCK_TIMEOUT),
+        timeouts=Timeouts(lock=math.inf),
     )
     login = Login(values["user"], values["password"], ca=values["ca"])
     return Config(values["schedule"], members, login, request, values["tries"])

@@ -8,15 +8,18 @@ from __future__ import annotations
 
 import concurrent.futures
 import ctypes
+import errno
 import hashlib
 import os
 import re
 import shutil
-from typing import Callable, Optional, Sequence
+from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
 from ... import durable_file
+from .. import packing
 from ..file_codec import FRAME, FileCodec, Writer, name_suffixes
 from ..manifest import MANIFEST, METHODS, File
+from ..workers import Meter, Workers
 
 _LIBC = ctypes.CDLL(None)
 _PUNCH_HOLE_EVERY = 64 << 20
@@ -46,50 +49,69 @@ def remove_interrupted(full: str) -> list[str]:
     return found
 
 
+class Finalized(NamedTuple):
+    """All files as stored; the original size of those that were not ready, and how much of that is holes."""
+
+    files: tuple[File, ...]
+    size: int
+    hole_size: int
+
+
+class _Part(NamedTuple):
+    """A file, or a part of one: see ``packing.parts``."""
+
+    path: str
+    sparse_size: int
+    suffix: str
+    offset: Optional[int]
+    size: int
+
+
 def finalize_files(
     directory: str,
     codec: FileCodec,
     ready: Sequence[File] = (),
     *,
     threads: int,
-    on_progress: Optional[Callable[[int, int], None]] = None,
+    split: bool = False,
+    on_progress: Callable[[str], None] = lambda _line: None,
     read: Read = lambda _path, _piece: None,
-) -> tuple[tuple[File, ...], int]:
+) -> Finalized:
     """Finalize every file of a backup.
 
     :param ready: the files that are already finalized.
-    :param on_progress: called with the number of finished bytes and the total.
-    :param read: called with every chunk, in order within a file, so that the backup is read only once.
-    :returns: all files as stored, and the original size of those finalized here.
+    :param split: store large files in parts, if they are compressed or encrypted.
+    :param read: called with every chunk, in order within a part, so that the backup is read only once.
     :raises OSError:
     """
-    known = {file.path for file in ready}
-    pending = [
-        (os.lstat(path).st_size, path)
-        for parent, _directories, names in os.walk(directory)
-        for path in (os.path.join(parent, name) for name in names)
-        if os.path.relpath(path, directory) not in known
-    ]
-    total, done = sum(size for size, _path in pending), 0
-    files = list(ready)
-    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        work = {
-            pool.submit(_finalize_file, directory, path, codec, read): size
-            for size, path in sorted(pending, reverse=True)
-        }
-        try:
-            for each in concurrent.futures.as_completed(work):
-                files.append(each.result())
-                done += work[each]
-                if on_progress is not None:
-                    on_progress(done, total)
-        except OSError:
-            for each in work:
-                each.cancel()
-            raise
+    known, ending = {os.path.join(directory, file.path) for file in ready}, name_suffixes(codec)
+    pending: list[_Part] = []
+    holes = 0
+    for parent, _directories, names in os.walk(directory):
+        for path in {os.path.join(parent, name) for name in names} - known:
+            size, hole_size = os.lstat(path).st_size, packing.hole_size(path)
+            parts = packing.parts(size) if split and ending else [("", None, size)]
+            pending += [_Part(path, size if hole_size else 0, *part) for part in parts]
+            holes += hole_size
+    total, files = sum(part.size for part in pending), list(ready)
+    # Each thread spends some of its time waiting for a sync.
+    workers = Workers(threads + 2, Meter(on_progress, "finalizing", total))
+
+    def finalize(part: _Part) -> None:
+        def on_chunk(chunk: bytes) -> None:
+            read(part.path, chunk)
+            workers.advance(len(chunk))
+
+        stored = _pack(part, codec, on_chunk) if ending else _sync_plain(part, on_chunk)
+        name = os.path.relpath(part.path, directory) + part.suffix + ending
+        files.append(File(name, *stored, part.offset, part.sparse_size))
+
+    workers.run(finalize, sorted(pending, key=lambda part: -part.size))
+    for path in {part.path for part in pending if part.suffix}:
+        os.unlink(path)
     for parent, _directories, _names in os.walk(directory):
         durable_file.sync_directory(parent)
-    return tuple(sorted(files, key=lambda file: file.path)), total
+    return Finalized(tuple(sorted(files, key=lambda file: file.path)), total, holes)
 
 
 def store(directory: str, name: str, content: bytes, codec: FileCodec) -> File:
@@ -109,51 +131,60 @@ def store(directory: str, name: str, content: bytes, codec: FileCodec) -> File:
     return File(path, writer.stored_size, writer.stored_sha256)
 
 
-def _finalize_file(directory: str, path: str, codec: FileCodec, read: Read) -> File:
-    ending = name_suffixes(codec)
-    name = os.path.relpath(path, directory) + ending
-    if not ending:
-        return _finalize_plain(path, name, read)
-    source = durable_file.open_file(path, os.O_RDWR)
+def _chunks(handle: int, part: _Part, on_chunk: Callable[[bytes], None]) -> Iterator[bytes]:
+    done = 0
+    while done < part.size:
+        chunk = os.pread(handle, min(FRAME, part.size - done), (part.offset or 0) + done)
+        if not chunk:
+            raise OSError(errno.EIO, "it was truncated while it was being read", part.path)
+        done += len(chunk)
+        on_chunk(chunk)
+        yield chunk
+
+
+def _pack(part: _Part, codec: FileCodec, on_chunk: Callable[[bytes], None]) -> tuple[int, str]:
+    """Return the size and checksum of the stored file."""
+    source = durable_file.open_file(part.path, os.O_RDWR)
     try:
-        target = durable_file.open_file(path + ending, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode=0o640)
+        path = part.path + part.suffix + name_suffixes(codec)
+        target = durable_file.open_file(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode=0o640)
         try:
-            writer = Writer(target, codec)
-            while chunk := os.read(source, FRAME):
-                read(path, chunk)
+            writer = Writer(target, codec, hash_input=False)
+            for chunk in _chunks(source, part, on_chunk):
                 writer.write(chunk)
-                _punch_hole(source, writer.size)
+                if writer.size and not writer.size % _PUNCH_HOLE_EVERY:
+                    _punch_hole(source, part.offset or 0, writer.size)
             writer.close()
             os.fsync(target)
         finally:
             os.close(target)
+        if part.offset is None:
+            os.unlink(part.path)
+        else:
+            _punch_hole(source, part.offset, part.size)
     finally:
         os.close(source)
-    os.unlink(path)
-    return File(name, writer.stored_size, writer.stored_sha256)
+    return writer.stored_size, writer.stored_sha256
 
 
-def _punch_hole(handle: int, size: int) -> None:
-    """Free the part of a file that has been read, so that it never takes twice its size on disk.
+def _punch_hole(handle: int, offset: int, size: int) -> None:
+    """Free what has been read, so that a file never takes twice its size on disk.
 
     This has no effect on file systems that cannot punch holes.
     """
-    if size % _PUNCH_HOLE_EVERY < FRAME:
-        keep_size_and_punch_hole = 0x01 | 0x02
-        _LIBC.fallocate(handle, keep_size_and_punch_hole, ctypes.c_int64(0), ctypes.c_int64(size))
+    keep_size_and_punch_hole = 0x01 | 0x02
+    _LIBC.fallocate(handle, keep_size_and_punch_hole, ctypes.c_int64(offset), ctypes.c_int64(size))
 
 
-def _finalize_plain(path: str, name: str, read: Read) -> File:
-    digest, size = hashlib.sha256(), 0
-    handle = durable_file.open_file(path, os.O_RDONLY)
+def _sync_plain(part: _Part, on_chunk: Callable[[bytes], None]) -> tuple[int, str]:
+    digest = hashlib.sha256()
+    handle = durable_file.open_file(part.path, os.O_RDONLY)
     try:
         with concurrent.futures.ThreadPoolExecutor(1) as syncer:
             synced = syncer.submit(os.fsync, handle)
-            while chunk := os.read(handle, FRAME):
-                read(path, chunk)
+            for chunk in _chunks(handle, part, on_chunk):
                 digest.update(chunk)
-                size += len(chunk)
             synced.result()
     finally:
         os.close(handle)
-    return File(name, size, digest.hexdigest())
+    return part.size, digest.hexdigest()

@@ -10,6 +10,7 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import os
+import select
 import subprocess
 import time
 from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
@@ -18,8 +19,9 @@ from ... import durable_file
 from ...errors import HaError
 from ...fault_points import reach
 from ...gtid import GtidSet
+from ...server.deadline import StallTimeout
 from ...server.session import Session, get_dialect
-from ...units import format_size
+from ...units import format_progress, format_size
 from .. import definitions
 from ..definitions import SYSTEM, Definition
 from ..file_codec import Writer, name_suffixes
@@ -106,7 +108,7 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
                     readers,
                     checksums=job.checksums,
                     within=within,
-                    table_within=job.timeouts.copy,
+                    table_within=job.timeouts.table,
                     on_table=steps.on_table,
                 )
                 try:
@@ -115,18 +117,22 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
                     while not counting.done():
                         lock.still_held()
                         concurrent.futures.wait([counting], timeout=_POLL_INTERVAL)
-                except (HaError, OSError):
-                    for reader in readers:
-                        reader.close()
-                    raise
+                finally:
+                    for reader in () if counting.done() else readers:
+                        reader.abort()
             tables = counting.result()
-            typed = table_checksums.typed_json_warnings(readers[0], within=job.timeouts.copy)
+            typed = table_checksums.typed_json_warnings(readers[0], within=job.timeouts.table)
             lock.still_held()
             for reader in readers:
                 release_lock(reader, "ROLLBACK", within)
     finally:
         program.close()
     return snapshot, tables, dump_definitions.warnings(defined) + typed
+
+
+def _progress_line(job: BackupJob, tool: str, written: int, seconds: float) -> str:
+    estimate = format_progress(written, job.data, seconds)
+    return f"{tool} has written {format_size(written)}, {format_size(written / seconds)}/s{estimate}"
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:
@@ -237,16 +243,27 @@ def _read_output(job: BackupJob, program: ToolProcess, lock: BackupLock) -> Iter
     out = program.process.stdout
     if out is None:
         raise AssertionError("stdout is a pipe")
-    started = checked_at = time.monotonic()
+    started = checked_at = read_at = time.monotonic()
     taken = 0
-    while chunk := out.read(_CHUNK):
-        yield chunk
-        taken += len(chunk)
+    while True:
+        if select.select([out], [], [], _POLL_INTERVAL)[0]:
+            chunk = os.read(out.fileno(), _CHUNK)
+            if not chunk:
+                return
+            yield chunk
+            taken, read_at = taken + len(chunk), time.monotonic()
         now = time.monotonic()
+        if now - read_at > job.timeouts.start:
+            raise HaError(
+                "backup_program_stuck",
+                f"mysqldump has written nothing for {now - read_at:.0f} s and has not exited",
+                evidence={"program": job.program, "written": taken, "said": program.last_log_lines()},
+                next_step="Check the source and the network, then take the backup again.",
+            )
         if now - checked_at >= _POLL_INTERVAL:
             checked_at = now
             lock.still_held()
-            job.report_progress(f"mysqldump has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
+            job.report_progress(_progress_line(job, "mysqldump", taken, now - started))
         if job.throttle.data:
             pause(started + taken / (job.throttle.data << 20) - now)
 
@@ -295,7 +312,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         lost = fallback_dump.lost_columns(release)
         fallback_tables.update(table_checksums.tables_with_columns(session, lost, within=within))
         fallback_tables.update(
-            fallback_dump.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy)
+            fallback_dump.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.table)
         )
         names = table_checksums.table_names(session, within=within)
         fallback_tables.update(name for name in names if not release.keeps_name(*name))
@@ -312,7 +329,7 @@ def mydumper(job: BackupJob) -> BackupResult:
     def on_table(session: Session, schema: str, table: str) -> None:
         if (schema, table) in fallback_tables:
             fallback_dump.write(
-                session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.copy
+                session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.table
             )
 
     def follow(_gtids: GtidSet, defined: Sequence[Definition], lock: BackupLock) -> None:
@@ -330,7 +347,7 @@ def mydumper(job: BackupJob) -> BackupResult:
                 continue
             checked_at, taken = now, bytes_written()
             lock.still_held()
-            job.report_progress(f"mydumper has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
+            job.report_progress(_progress_line(job, "mydumper", taken, now - started))
             if lock.is_tool_active(program, job.login.user):
                 active_at = now
             elif now - active_at > _HANG_TIMEOUT:
@@ -346,13 +363,11 @@ def mydumper(job: BackupJob) -> BackupResult:
     for name, numbered in mydumper_release.numbered_sub_parts(os.listdir(dump), fallback_tables).items():
         os.rename(os.path.join(dump, name), os.path.join(dump, numbered))
     rows = MydumperRowCounter()
-    files, data = finalize.finalize_files(
+    files, data, _holes = finalize.finalize_files(
         job.directory,
         job.codec,
-        threads=job.readers,
-        on_progress=lambda done, total: job.report_progress(
-            f"counting rows and finalizing: {format_size(done)} of {format_size(total)}"
-        ),
+        threads=job.workers,
+        on_progress=job.report_progress,
         read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )
     _compare(tables, rows.rows)
@@ -367,7 +382,7 @@ def _check_partitions(session: Session, within: float) -> None:
 
     :raises HaError: ``copy_incomplete``.
     """
-    tables = [f"{row['db']}.{row['name']}" for row in session.query(_MISREAD_PARTITIONS, within=within)]
+    tables = [f"{row['db']}.{row['name']}" for row in session.query(_MISREAD_PARTITIONS, within=StallTimeout(within))]
     if tables:
         raise HaError(
             "copy_incomplete",

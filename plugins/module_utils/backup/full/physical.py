@@ -7,6 +7,7 @@ down. The result is a data directory on which any mysqld of the same series can 
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import shutil
@@ -18,6 +19,8 @@ from ...clone.progress import Progress
 from ...errors import HaError, defect
 from ...fault_points import reach
 from ...gtid import GtidSet
+from ...server.deadline import StallTimeout
+from ...server.executed import executed
 from ...server.session import CloneLogin, Session
 from .. import tablespace_keyring
 from ..manifest import SETTINGS, File
@@ -95,6 +98,8 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         if server.ended == RESTART:
             # The cloned accounts must not be used for our login, and nothing in the cloned data may start by itself.
             server.start(_PLUGIN, "--skip-grant-tables", _KERNEL_READS_AHEAD)
+            job.report_progress("starting a server on the copy")
+            return server.session(start_within=start)
         return server.connect(within=within)
 
     def report_progress(line: str, seen: Progress) -> None:
@@ -124,8 +129,8 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         ) from error
     if isinstance(done, PreparedClone):
         raise defect("following the clone returned before the clone had finished")
-    cloned = finish(done, begun, within=within)
-    gtids = GtidSet.parse(str(done.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    cloned = finish(done, begun, within=StallTimeout(start))
+    gtids = GtidSet.parse(executed(done, within=start))
     done.close()
     if gtids != cloned.executed:
         raise HaError(
@@ -137,22 +142,26 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
 
 
 def read_copy(job: BackupJob, server: ScratchMysqld) -> BackupResult:
-    """Read the GTID set and every table of the running copy."""
-    within = job.timeouts.statement
-    sessions = [server.session(start_within=job.timeouts.start) for _reader in range(job.readers)]
-    try:
-        executed = str(sessions[0].one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"])
-        tables = table_checksums.tables(
-            sessions,
-            checksums=job.checksums,
-            within=within,
-            table_within=job.timeouts.copy,
-            on_progress=lambda done, total: job.report_progress(f"reading the copy: {done} of {total} tables"),
-        )
-        return BackupResult(GtidSet.parse(executed), tables)
-    finally:
-        for session in sessions:
-            session.close()
+    """Read the GTID set and every table of the running copy. The copy is good even if reading its tables times out."""
+    within = job.timeouts.start
+    with contextlib.ExitStack() as stack:
+        opened = (contextlib.closing(server.session(start_within=within)) for _each in range(job.workers))
+        sessions = [stack.enter_context(each) for each in opened]
+        gtids = GtidSet.parse(executed(sessions[0], within=within))
+        try:
+            tables = table_checksums.tables(
+                sessions,
+                checksums=job.checksums,
+                within=within,
+                table_within=job.timeouts.table,
+                on_progress=job.report_progress,
+            )
+        except HaError as error:
+            if error.code != "deadline_exceeded":
+                raise
+            warning = f"the backup is complete, but has no row counts or table checksums ({error.message}): verify it"
+            return BackupResult(gtids, (), warnings=(warning,))
+    return BackupResult(gtids, tables)
 
 
 def remove_instance_files(data: str) -> None:

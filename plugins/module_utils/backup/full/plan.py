@@ -15,7 +15,7 @@ from ...refusal import Reason, Refusal
 from ...server.dialect import Dialect, version_tuple
 from ...server.state import ON, Observation, ServerState
 from ...topology.diagnose import errant, primary_of_record
-from ...units import format_size
+from ...units import format_free_space, format_size
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP
 from . import mydumper_release
 
@@ -50,7 +50,7 @@ class Program:
 class BackupHost:
     """Facts about the backup host.
 
-    :param free: free bytes on the repository's file system.
+    :param free: free bytes on the repository's file system; ``reserved``: those that a backup must leave.
     :param owner: the repository's owner, if that is not the current user.
     :param source: the server_uuid of the server whose data directory is on this host, or empty.
     :param keyring: its mysqld has ``component_keyring_file``.
@@ -61,6 +61,7 @@ class BackupHost:
     owner: str = ""
     source: str = ""
     keyring: bool = True
+    reserved: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -110,6 +111,7 @@ class BackupPlan:
     warnings: tuple[str, ...] = ()
     passed_over: Mapping[str, str] = dataclasses.field(default_factory=dict)
     needs_keyring: bool = False
+    disk_space: int = 0
 
     @property
     def sentence(self) -> str:
@@ -142,7 +144,14 @@ def decide(
     if facts.encrypted and not options.encrypt:
         warnings.append(f"{chosen} has encrypted tablespaces, but this dump stores their rows unencrypted. {SET_KEY}")
     return BackupPlan(
-        options.method, chosen, facts.data, host.program, tuple(warnings), rejected, bool(facts.encrypted)
+        options.method,
+        chosen,
+        facts.data,
+        host.program,
+        tuple(warnings),
+        rejected,
+        bool(facts.encrypted),
+        checks.needed(chosen),
     )
 
 
@@ -243,18 +252,19 @@ class _Checks:
             )
         if source not in self.observation.states:
             return
-        state, needed = self.observation.states[source], self._needed(source)
+        state, needed = self.observation.states[source], self.needed(source)
         if program.path:
             yield from self._program(program, state)
         if self.sources[source].clone.encrypted:
             yield from self._encrypted_tablespaces(source)
-        if host.free < needed:
+        if host.free - host.reserved < needed:
             yield _reason(
                 "disk_space_short",
-                f"the repository has {format_size(host.free)} free,"
+                f"the repository has {format_free_space(host.free, host.reserved)},"
                 f" but a backup of {source} needs {format_size(needed)}",
                 "Free up disk space, or move the repository to a larger file system.",
                 free=host.free,
+                reserved=host.reserved,
                 needed=needed,
             )
 
@@ -282,7 +292,7 @@ class _Checks:
                 member=source,
             )
 
-    def _needed(self, source: str) -> int:
+    def needed(self, source: str) -> int:
         data = self.sources[source].clone.data
         if self.options.method == MYSQLDUMP and self.options.compress:
             # The dump is compressed as it is written and never stored uncompressed.

@@ -5,10 +5,11 @@ from __future__ import annotations
 
 import contextlib
 import grp
+import math
 import os
 import pwd
 import re
-from typing import Iterable, Optional
+from typing import Iterable, Union
 
 from ...clone.facts import read_clone_facts, server_uuid_of
 from ...errors import HaError
@@ -19,9 +20,11 @@ from ...server.state import Observation
 from ...topology.diagnose import primary_of_record
 from ...topology.observe import Members
 from .. import tablespace_keyring
+from ..disk_space import DiskSpace
+from ..jobs import BACKUP
 from ..manifest import CLONE
 from ..programs import program_of
-from ..repository import FULL, shared
+from ..repository import FULL, Repository, shared
 from .plan import PROGRAMS, BackupHost, Program, SourceFacts
 from .snapshot import CLIENT_THREADS
 
@@ -58,25 +61,15 @@ def read_sources(
             ),
         )
 
-    within_all = 3 * within + catch_up_timeout
-    found = members.on_each(list(observation.states), read_facts, within=within_all)
-    return {
-        each: outcome
-        if isinstance(outcome, SourceFacts)
-        else SourceFacts(unknown=_unreachable_reason(each, outcome, within_all))
-        for each, outcome in found.items()
-    }
+    # Each statement has its own timeout.
+    found = members.on_each(list(observation.states), read_facts, within=math.inf)
+    return {each: _facts_of(outcome) for each, outcome in found.items() if outcome is not None}
 
 
-def _unreachable_reason(name: str, error: Optional[HaError], within: float) -> Reason:
-    if error is None:
-        return Reason(
-            "member_does_not_answer",
-            f"{name}: no response within {within:g} s",
-            {"member": name},
-            "Check the server's load and its error log.",
-        )
-    return Reason(error.code, error.message, error.evidence, error.next_step)
+def _facts_of(outcome: Union[SourceFacts, HaError]) -> SourceFacts:
+    if isinstance(outcome, SourceFacts):
+        return outcome
+    return SourceFacts(unknown=Reason(outcome.code, outcome.message, outcome.evidence, outcome.next_step))
 
 
 def read_backup_host(directory: str, name: str, program: str, data: Iterable[str]) -> BackupHost:
@@ -85,15 +78,13 @@ def read_backup_host(directory: str, name: str, program: str, data: Iterable[str
     :param name: the program that is needed; ``program``: its path, if that was given.
     :param data: the data directories that the servers report; some may be on this host.
     """
-    existing = directory
-    while not os.path.isdir(existing):
-        existing = os.path.dirname(existing) or "/"
-    filesystem = os.statvfs(existing)
+    space = DiskSpace(Repository(directory, ""), BACKUP, os.path.join(directory, FULL))
     found = Program(*program_of(name, program))
     return BackupHost(
         found,
-        filesystem.f_bavail * filesystem.f_frsize,
-        owner=_other_writer(directory) if existing == directory else "",
+        space.free(),
+        reserved=space.reserved(),
+        owner=_other_writer(directory) if os.path.isdir(directory) else "",
         source=next(filter(None, map(server_uuid_of, filter(None, data))), ""),
         keyring=name != PROGRAMS[CLONE] or tablespace_keyring.is_available(found.path),
     )

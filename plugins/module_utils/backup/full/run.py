@@ -11,7 +11,7 @@ import dataclasses
 import functools
 import os
 import time
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ... import durable_file
 from ...clone.copy import Throttle
@@ -20,10 +20,11 @@ from ...fault_points import reach
 from ...refusal import Refusal
 from ...server import scheduled_events
 from ...server.session import Login, Session
+from ...server.session_variables import LONGEST_WAIT_TIMEOUT
 from ...server.state import Member
 from ...topology.observe import Members
-from ...units import format_size
-from .. import background, manifest
+from .. import background, jobs, manifest, repository_reader, resources
+from ..disk_space import DiskSpace
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
@@ -47,7 +48,8 @@ class Request:
     :param directory: the repository; ``cluster``: the cluster that it belongs to.
     :param key: the encryption key; see ``read_key``.
     :param checksums: compute a checksum for each table.
-    :param threads: the number of threads that read tables and compress.
+    :param threads: the number of threads that read from the source.
+    :param workers: the number of threads on this host; 0 for one for each core.
     :param program: the path of the method's program, if it is not found by name.
     :param catch_up_timeout: seconds for a replica to apply the primary's transactions before it counts as lagging.
     """
@@ -62,6 +64,7 @@ class Request:
     throttle: Throttle = Throttle()
     timeouts: Timeouts = Timeouts()
     catch_up_timeout: float = 10.0
+    workers: int = 0
 
 
 def plan(members: Members, request: Request) -> BackupPlan:
@@ -100,10 +103,12 @@ def back_up(
     repository = Repository.open(request.directory, request.cluster, create=True)
     connections = Members(members, login, connect_within=request.timeouts.statement)
     try:
-        with repository.writing(FULL, request.timeouts.lock):
-            finalize.remove_interrupted(repository.full)
-            backup_plan = plan(connections, request)
-            return _execute(repository, connections, backup_plan, request, report_progress)
+        with jobs.running(repository, jobs.BACKUP, report_progress) as own:
+            own.update(line="waiting for another backup or for retention")
+            with repository.writing(FULL, request.timeouts.lock):
+                own.update(line="choosing the source")
+                finalize.remove_interrupted(repository.full)
+                return _execute(repository, connections, plan(connections, request), request, own)
     except OSError as error:
         raise HaError(
             "repository_unusable",
@@ -120,7 +125,7 @@ def _execute(
     members: Members,
     backup_plan: BackupPlan,
     request: Request,
-    report_progress: Callable[[str], None],
+    own: jobs.RunningJob,
 ) -> tuple[BackupPlan, Manifest]:
     imported = request.options.import_from
     started = xtrabackup.inspect_copy(imported) if imported else time.time()
@@ -141,11 +146,11 @@ def _execute(
     )
 
     def connect() -> Session:
-        within = request.timeouts.statement
-        return Session.connect(source.name, source.host, source.port, members.login, within=within)
+        within, idle = request.timeouts.statement, {"wait_timeout": LONGEST_WAIT_TIMEOUT}
+        return Session.connect(source.name, source.host, source.port, members.login, within=within, settings=idle)
 
-    make_directory(directory)
-    try:
+    workers = max(request.workers, 0) or resources.cores()
+    with _unfinished_backup(repository, directory, own, backup_plan.disk_space):
         reach("backup:begun")
         copied = take(
             BackupJob(
@@ -159,8 +164,9 @@ def _execute(
                 checksums=request.checksums,
                 readers=request.threads,
                 timeouts=request.timeouts,
-                data=backup_plan.data,
-                report_progress=report_progress,
+                data=_expected_size(repository, backup_plan),
+                report_progress=own.report,
+                workers=workers,
                 program_version=backup_plan.program.version,
             )
         )
@@ -169,12 +175,14 @@ def _execute(
         if copied.prepared_xa is not None:
             warnings += store_xa.store(repository, directory, request.key, copied.gtids, copied.prepared_xa)
         reach("backup:checked")
-        files, data = finalize.finalize_files(
+        own.update(reserved=0)
+        files, data, holes = finalize.finalize_files(
             directory,
             codec,
             copied.files,
-            threads=request.threads,
-            on_progress=lambda done, total: report_progress(f"finalizing: {format_size(done)} of {format_size(total)}"),
+            threads=workers,
+            split=backup_plan.method in manifest.PHYSICAL,
+            on_progress=own.report,
         )
         reach("backup:put_away")
         completed = Manifest(
@@ -198,13 +206,31 @@ def _execute(
             settings={name: str(server_facts[name]) for name in manifest.SETTINGS},
             disabled_events=disabled_events,
             needs_keyring=backup_plan.needs_keyring,
+            hole_size=holes,
         )
         durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
+    return dataclasses.replace(backup_plan, warnings=warnings), completed
+
+
+@contextlib.contextmanager
+def _unfinished_backup(repository: Repository, directory: str, own: jobs.RunningJob, size: int) -> Iterator[None]:
+    """Create the directory and reserve its space."""
+    try:
+        with DiskSpace(repository, jobs.BACKUP, directory).claimed(own, size):
+            make_directory(directory)
+            yield
     except (HaError, OSError):
         # The partial backup may be large, and the binlog archiver needs the disk space.
         finalize.remove_interrupted(repository.full)
         raise
-    return dataclasses.replace(backup_plan, warnings=warnings), completed
+
+
+def _expected_size(repository: Repository, backup_plan: BackupPlan) -> int:
+    """Estimate the size before compression from the last backup by this method: a dump has no indexes."""
+    for full in reversed(repository_reader.read(repository).fulls):
+        if full.manifest.method == backup_plan.method and full.manifest.source_size:
+            return backup_plan.data * full.manifest.data_size // full.manifest.source_size
+    return backup_plan.data
 
 
 def _disabled_events(members: Members) -> tuple[tuple[str, ...], ...]:

@@ -7,24 +7,26 @@ duplicate rows, which cancel out in the digest, so its checksum also has a sum a
 
 from __future__ import annotations
 
-import concurrent.futures
+import contextlib
 import queue
-from typing import Callable, Optional, Sequence
+from typing import Callable, Iterator, Optional, Sequence
 
 from ...errors import HaError
-from ...rows import canonical
-from ...rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
-from ...rows.lookup import quoted
+from ...rows.layout import Layout
+from ...rows.layout_reader import read_layout
+from ...rows.lookup import Range, quoted
+from ...server.deadline import StallTimeout
 from ...server.session import Session
 from ..definitions import SYSTEM
 from ..manifest import Table
+from ..workers import Meter, Workers
+from .table_scan import TableScan
 
-DIGITS = 64
 _SCHEMAS = "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA ORDER BY name"
 _TABLES = (
     "SELECT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.TABLES"
     f" WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
-    " ORDER BY DATA_LENGTH DESC, 1, 2"
+    " ORDER BY 1, 2"
 )
 _JSON_COLUMNS = (
     "SELECT TABLE_SCHEMA AS s, TABLE_NAME AS t, COLUMN_NAME AS c FROM information_schema.COLUMNS"
@@ -33,6 +35,9 @@ _JSON_COLUMNS = (
     f" AND TABLE_SCHEMA NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
 )
 _JSON_SAMPLE = 1000
+_ESTIMATE = "SELECT TABLE_ROWS AS number FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"
+SMALL = 10_000
+"""The number of rows up to which a table is read with one statement."""
 
 
 def schemas(session: Session, *, within: float) -> tuple[str, ...]:
@@ -42,21 +47,26 @@ def schemas(session: Session, *, within: float) -> tuple[str, ...]:
 
 
 def table_names(session: Session, *, within: float) -> list[tuple[str, str]]:
-    """Return the schema and name of every base table, largest first."""
-    return [(str(row["schema"]), str(row["table"])) for row in session.query(_TABLES, SYSTEM, within=within)]
+    """Return the schema and name of every base table."""
+    return [
+        (str(row["schema"]), str(row["table"])) for row in session.query(_TABLES, SYSTEM, within=StallTimeout(within))
+    ]
 
 
 def tables_with_columns(session: Session, columns: str, *, within: float) -> frozenset[tuple[str, str]]:
     """Return the base tables with a column that matches ``columns``, a SQL condition on information_schema.COLUMNS."""
     sql = "SELECT DISTINCT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.COLUMNS"
-    found = {(str(row["schema"]), str(row["table"])) for row in session.query(f"{sql} WHERE {columns}", within=within)}
+    found = {
+        (str(row["schema"]), str(row["table"]))
+        for row in session.query(f"{sql} WHERE {columns}", within=StallTimeout(within))
+    }
     return frozenset(found.intersection(table_names(session, within=within)))
 
 
 def typed_json_warnings(session: Session, *, within: float) -> list[str]:
     """Name the JSON columns whose first rows change when dumped as text. The checksums, of the text, cannot tell."""
     found = []
-    for row in session.query(_JSON_COLUMNS, SYSTEM, within=within):
+    for row in session.query(_JSON_COLUMNS, SYSTEM, within=StallTimeout(within)):
         schema, name, column = (quoted(str(row[key])) for key in ("s", "t", "c"))
         sample = f"SELECT {column} AS v FROM {schema}.{name} LIMIT %s"
         changed = f"SELECT 1 FROM ({sample}) AS sample WHERE v <> CAST(CAST(v AS CHAR) AS JSON) LIMIT 1"
@@ -74,50 +84,77 @@ def tables(
     checksums: bool,
     within: float,
     table_within: float,
-    on_progress: Optional[Callable[[int, int], None]] = None,
+    on_progress: Callable[[str], None] = lambda _line: None,
     on_table: Optional[Callable[[Session, str, str], None]] = None,
 ) -> tuple[Table, ...]:
-    """Return the row count and checksum of every table. Each session reads one table at a time.
+    """Return the row count and checksum of every table. The sessions share the key ranges of a large one.
 
     :param sessions: sessions of one server that see the same data: there are no writes, or they share a snapshot.
-    :param on_progress: called with the number of finished tables and the total.
-    :param on_table: called for each table with the session that reads it.
-    :raises HaError: a session's error.
+    :param table_within: the timeout of a statement that reads rows.
+    :param on_table: called for each table with one of the sessions.
+    :raises HaError: a session's error. The sessions are then unusable.
     """
-    all_tables = table_names(sessions[0], within=within)
     free: queue.SimpleQueue[Session] = queue.SimpleQueue()
-    for session in sessions:
-        free.put(session)
+    for each in sessions:
+        # The bound of a key range may be a zero date.
+        each.execute("SET SESSION sql_mode = 'ALLOW_INVALID_DATES'", within=within)
+        free.put(each)
+    found: list[Table] = []
+    large: list[tuple[bool, tuple[str, str], int]] = []
 
-    def one(name: tuple[str, str]) -> Table:
+    @contextlib.contextmanager
+    def borrowed() -> Iterator[Session]:
         session = free.get()
         try:
-            if on_table is not None:
-                on_table(session, *name)
-            return table(session, *name, checksum=checksums, within=within, table_within=table_within)
+            yield session
         finally:
             free.put(session)
 
-    found: list[Table] = []
-    with concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
-        work = [pool.submit(one, name) for name in all_tables]
-        try:
-            for done in concurrent.futures.as_completed(work):
-                found.append(done.result())
-                if on_progress is not None:
-                    on_progress(len(found), len(all_tables))
-        except HaError:
-            for each in work:
-                each.cancel()
-            raise
+    def abort() -> None:
+        for session in sessions:
+            session.abort()
+
+    def scan_of(session: Session, name: tuple[str, str]) -> TableScan:
+        return TableScan(*name, layout(session, *name, within=within), checksums, table_within, found.append)
+
+    def read_if_small(name: tuple[str, str]) -> None:
+        with borrowed() as session:
+            if on_table is not None:
+                on_table(session, *name)
+            scan = scan_of(session, name)
+            if scan.has_more_rows(session, SMALL):
+                large.append((scan.has_ranges, name, int(session.one(_ESTIMATE, name, within=within)["number"] or 0)))
+            else:
+                scan.read(session, scan.rest())
+        workers.advance(1)
+
+    def ranges() -> Iterator[tuple[TableScan, Range]]:
+        # A table that cannot be split comes first: it keeps one session busy for long.
+        for _has_ranges, name, _rows in sorted(large):
+            with borrowed() as session:
+                scan = scan_of(session, name)
+            while not scan.is_split:
+                with borrowed() as session:
+                    range_ = scan.next_range(session)
+                yield scan, range_
+
+    def read_range(work: tuple[TableScan, Range]) -> None:
+        with borrowed() as session:
+            workers.advance(work[0].read(session, work[1]))
+
+    names = table_names(sessions[0], within=within)
+    workers = Workers(len(sessions), Meter(on_progress, "reading small tables", len(names), "tables"), abort)
+    workers.run(read_if_small, names)
+    if large:
+        rows = sum(estimate for _has_ranges, _name, estimate in large)
+        workers = Workers(len(sessions), Meter(on_progress, "reading large tables", rows, "rows"), abort)
+        workers.run(read_range, ranges())
     return tuple(sorted(found, key=lambda each: (each.schema, each.table)))
 
 
 def layout(session: Session, schema: str, name: str, *, within: float) -> Layout:
     """:raises HaError: ``table_gone``."""
-    found = layout_of(
-        session.query(COLUMNS, (schema, name), within=within), session.query(UNIQUE_KEYS, (schema, name), within=within)
-    )
+    found = read_layout(session, (schema, name), within=within)
     if found is None:
         raise HaError(
             "table_gone",
@@ -126,21 +163,3 @@ def layout(session: Session, schema: str, name: str, *, within: float) -> Layout
             next_step="Take the backup again.",
         )
     return found
-
-
-def table(session: Session, schema: str, name: str, *, checksum: bool, within: float, table_within: float) -> Table:
-    """Return the row count and checksum of one table.
-
-    :param table_within: timeout in seconds for reading it.
-    """
-    where = f"FROM {quoted(schema)}.{quoted(name)}"
-    if not checksum:
-        row = session.one(f"SELECT COUNT(*) AS number {where}".replace("%%", "%"), within=table_within)
-        return Table(schema, name, int(row["number"]))
-    found = layout(session, schema, name, within=within)
-    aggregates = canonical.aggregate(canonical.compared(found), multiset=not found.keys)
-    # Percent signs are doubled only in statements with bound values.
-    row = session.one(f"SELECT {aggregates} {where}".replace("%%", "%"), within=table_within)
-    total = f":{row['total'] or 0}" if not found.keys else ""
-    # For an empty table the server returns zeros up to the maximum length.
-    return Table(schema, name, int(row["number"]), f"{str(row['digest'])[:DIGITS]}{total}")

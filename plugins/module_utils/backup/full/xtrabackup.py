@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import subprocess
 from typing import Mapping, Optional
 
@@ -17,6 +16,7 @@ from ...clone.facts import read_clone_facts
 from ...errors import HaError
 from ...gtid import GtidSet
 from ...server.executed import executed
+from .. import packing
 from ..manifest import SETTINGS
 from ..programs import find
 from ..scratch_mysqld import ScratchMysqld
@@ -105,7 +105,7 @@ def import_copy(job: BackupJob, directory: str) -> BackupResult:
         target = os.path.join(job.directory, physical.DATA, os.path.relpath(parent, directory))
         os.makedirs(target, exist_ok=True)
         for name in names:
-            shutil.copyfile(os.path.join(parent, name), os.path.join(target, name))
+            packing.copy(os.path.join(parent, name), os.path.join(target, name))
     copied = _open_copy(job, job.program, variables)
     with contextlib.closing(job.connect()) as source:
         foreign = copied.gtids - GtidSet.parse(executed(source, within=job.timeouts.statement))
@@ -119,7 +119,7 @@ def import_copy(job: BackupJob, directory: str) -> BackupResult:
 
 
 def _open_copy(job: BackupJob, mysqld: str, variables: Mapping[str, str]) -> BackupResult:
-    within, data = job.timeouts.statement, os.path.join(job.directory, physical.DATA)
+    within, data = job.timeouts.start, os.path.join(job.directory, physical.DATA)
     gtids = parse_binlog_info(_read(data, _BINLOG_INFO))
     with ScratchMysqld(mysqld, data, {name: variables[name] for name in SETTINGS}) as server:
         server.start("--skip-grant-tables")

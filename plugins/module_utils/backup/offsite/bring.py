@@ -18,16 +18,18 @@ import shutil
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Optional, Sequence
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
 from ...service_log import log_plain
 from ...service_runner import argument_parser
-from ...units import format_size
+from ...units import format_free_space, format_size
 from .. import left_offsite, manifest, repository_reader
 from ..contents import Contents
+from ..disk_space import DiskSpace
 from ..index import Epoch
+from ..jobs import RESTORE
 from ..left_offsite import LeftOffsite
 from ..manifest import Manifest
 from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository
@@ -157,7 +159,7 @@ class RepositoryDownload:
         set_aside = self._destination.set_aside(self._clock()) if replace else ""
         self._destination.begin()
         with self._repository.writing(OFFSITE):
-            fetcher = self._fetcher(there)
+            fetcher = self._fetcher(there.listed)
             try:
                 if wanted.mirror:
                     self._destination.prune(there.gone, there.entries)
@@ -188,9 +190,9 @@ class RepositoryDownload:
         self._sync(STREAM)
         durable_file.sync_directory(self._path(FULL))
 
-    def _record_checksums(self, read: dict[str, str]) -> None:
+    def _record_checksums(self, read: dict[str, str], backup: str = "") -> None:
         """Record the checksums of the downloaded files, so that the next off-site copy need not read them back."""
-        with contextlib.closing(Record(self._repository)) as record:
+        with contextlib.closing(Record(self._repository, backup)) as record:
             record.add(read, self._clock())
 
     # --- adding to an earlier download -------------------------------------------------------------------------------
@@ -207,16 +209,16 @@ class RepositoryDownload:
             return predicted
         # The lock keeps retention from removing a backup whose binlog has yet to arrive.
         with self._repository.writing(FULL):
-            found, still = self._fetch(there, contents, wanted.choose, self._fetcher(there))
+            found, still = self._fetch(there, contents, wanted.choose, self._fetcher(there.listed))
             self._sync(STREAM)
             left_offsite.write(self._repository, LeftOffsite(left.fulls & still.fulls, left.files & still.files))
             shutil.rmtree(self._path(COMING), ignore_errors=True)
         return {**predicted, **found}
 
     # --- backups and closed binlog files -----------------------------------------------------------------------------
-    def _fetcher(self, there: RemoteContents) -> Fetcher:
+    def _fetcher(self, listed: Mapping[str, int]) -> Fetcher:
         top = self._repository.directory
-        return Fetcher(self._remote, there.listed, top, self._path(COMING), self._report_progress)
+        return Fetcher(self._remote, listed, top, self._path(COMING), self._report_progress)
 
     def _fetch(
         self, there: RemoteContents, contents: Contents, choose: Choose, fetcher: Fetcher
@@ -233,7 +235,7 @@ class RepositoryDownload:
             lost = {(entry.epoch, entry.stored) for entry in plan.files if path_of(entry) in errors}
             damaged = set()
             for full in plan.fulls:
-                failed = self._download_full(full, there, fetcher)
+                failed = self._download_full(full, there)
                 errors.update(failed)
                 if failed:
                     damaged.add(full.name)
@@ -260,13 +262,19 @@ class RepositoryDownload:
     def _has(self, *parts: str) -> bool:
         return os.path.lexists(self._path(*parts))
 
-    def _download_full(self, full: Manifest, there: RemoteContents, fetcher: Fetcher) -> dict[str, str]:
+    def _download_full(self, full: Manifest, there: RemoteContents) -> dict[str, str]:
         """Download one full backup. Return the files that failed; if there are any, the whole backup is discarded."""
         top = f"{FULL}/{full.name}"
         if self._has(top, manifest.MANIFEST):
             return {}
         self._report_progress(f"{full.name}: {format_size(full.size)}")
-        errors = fetcher.files({f"{top}/{file.path}": file.sha256 for file in full.files})
+        fetcher = self._fetcher(there.files_of(full.name))
+        try:
+            errors = fetcher.files({f"{top}/{file.path}": file.sha256 for file in there.files_in_manifest(full.name)})
+        finally:
+            # In an existing repository, the record belongs to the uploader.
+            if not self._has(IDENTITY):
+                self._record_checksums(fetcher.read, full.name)
         if errors:
             shutil.rmtree(self._path(top), ignore_errors=True)
             return errors
@@ -286,18 +294,22 @@ class RepositoryDownload:
 
     def _size(self, there: RemoteContents, plan: DownloadPlan) -> int:
         """Return the size of the planned files that are not here yet."""
-        paths = [f"{FULL}/{full.name}/{file.path}" for full in plan.fulls for file in full.files]
-        paths += [path_of(entry) for entry in plan.files]
-        return sum(there.size_of(path) for path in paths if not self._has(path))
+        size = sum(there.size_of(path) for path in map(path_of, plan.files) if not self._has(path))
+        for full in plan.fulls:
+            if not self._has(FULL, full.name, manifest.MANIFEST):
+                files = there.files_in_manifest(full.name)
+                size += sum(file.size for file in files if not self._has(FULL, full.name, file.path))
+        return size
 
     def _require_disk_space(self, needed: int) -> None:
         """:raises HaError: ``offsite_no_room``."""
-        free = shutil.disk_usage(self._repository.directory).free
-        if needed > free:
+        space = DiskSpace(self._repository, RESTORE, self._repository.directory)
+        free, reserved = space.free(), space.reserved()
+        if needed > max(free - reserved, 0):
             raise HaError(
                 "offsite_no_room",
                 f"the download needs {format_size(needed)},"
-                f" but {self._repository.directory} has only {format_size(free)} free",
+                f" but {self._repository.directory} has only {format_free_space(free, reserved)}",
                 evidence={"bytes": needed, "free": free},
                 next_step="Free up disk space, or download only the newest full backup"
                 " (-e backup_offsite_bring_back=newest, or --newest).",

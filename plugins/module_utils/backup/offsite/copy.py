@@ -7,25 +7,30 @@ Remote files are never modified. The next run completes an interrupted one, base
 
 from __future__ import annotations
 
+import collections
 import contextlib
+import itertools
 import json
 import os
 import shutil
 import sys
 import time
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_size
+from .. import jobs
+from ..contents import FullBackup
 from ..repository import FULL, IDENTITY, OFFSITE, Repository
+from ..workers import Meter
 from . import config, names
 from .fetch_files import digest
 from .increments import OPEN
 from .local_inventory import INDEX_PATH, LocalInventory
-from .plan import STEP_ITEMS, STEP_SIZE, Item, RemoteState, Step, is_index_chain, step
+from .plan import STEP_ITEMS, Item, RemoteState, Step, batches, is_index_chain, step
 from .record import Record
 from .remote import Remote
 from .status import StatusWriter
@@ -75,7 +80,7 @@ class OffsiteCopy:
                     held.enter_context(repository.writing(area))
                 record = held.enter_context(contextlib.closing(Record(repository)))
                 status = StatusWriter(record, LocalInventory(repository), self._rpo, self._clock)
-                progress = self._report_progress
+                progress = held.enter_context(jobs.running(repository, jobs.UPLOAD, self._report_progress)).report
                 uploader = Uploader(repository, self._remote, status, parts, self._again, report_progress=progress)
                 try:
                     return uploader.run()
@@ -93,6 +98,13 @@ def unusable(repository: Repository, error: OSError) -> HaError:
         evidence={"directory": repository.directory},
         next_step="Free up disk space, or run the playbook backup to correct the permissions. The copy then resumes.",
     )
+
+
+class _Scope(NamedTuple):
+    """The files of one full backup, or all other files: what the remote has, and where that is recorded."""
+
+    remote: RemoteState
+    record: Record
 
 
 class Uploader:
@@ -116,7 +128,7 @@ class Uploader:
         self._report_progress = report_progress
         self._clock = status.clock
         self._local = status.local
-        self._remote_state = RemoteState({}, {})
+        self._top = _Scope(RemoteState({}, {}), status.record)
         self._copied = self._size = 0
         self._damaged: dict[str, str] = {}
 
@@ -128,54 +140,107 @@ class Uploader:
             ``rclone_missing``: the next run copies the rest.
         :raises OSError:
         """
-        record = self._status.record
-        self._list(record)
-        holds_cluster(self._remote, self._remote_state.listed, self._repository.cluster)
+        self._list()
+        holds_cluster(self._remote, self._top.remote.listed, self._repository.cluster)
         self._local.refresh()
-        while self._next_batch(record):
+        if FULLS in self._parts:
+            on_remote = {name.split("/")[1] for name in self._top.remote.listed if name.startswith(f"{FULL}/")}
+            self._top.record.keep_backups({*on_remote, *self._local.manifests()})
+        while self._next_batch() or (FULLS in self._parts and self._next_backup()) or self._read_oldest_again():
             self._write_status()
         found = self._write_status(finished=True)
         return {**found, "copied": self._copied, "size": self._size, "troubles": self._troubles()}
 
     def has_index(self) -> bool:
         """Return whether the whole index is on the remote."""
-        return self._local.has_index(self._remote_state)
+        return self._local.has_index(self._top.remote)
 
-    def _list(self, record: Record) -> None:
+    def _list(self) -> None:
         """List these parts of the remote, and forget the checksums of the files that it no longer has."""
-        skipped = (OPEN,) if FULLS in self._parts else (OPEN, FULL)
+        skipped, record = (OPEN, names.BACKUP_DATA if FULLS in self._parts else FULL), self._top.record
         # The record is read first: the other process may add to both.
         read = record.read
         listed = self._remote.listing(without=skipped)
         record.forget([n for n in read if n not in listed and (not listed or n.partition("/")[0] not in skipped)])
-        self._remote_state = RemoteState(listed, record.read)
+        self._top = _Scope(RemoteState(listed, record.read), record)
 
-    def _next_batch(self, record: Record) -> bool:
-        """Upload or verify the next batch, and return whether there was one."""
-        groups = self._local.upload_groups(self._remote_state, binlog=BINLOG in self._parts, fulls=FULLS in self._parts)
-        found = step(groups, self._remote_state)
-        if found is not None:
-            if self._verify_local(found) and (not found.new or self._upload(found)):
-                self._read_back(found, record)
-            return True
-        due = record.before(self._clock() - self._again) if self._again else []
-        old = [name for name in due if name in self._remote_state.read][:STEP_ITEMS]
-        total = 0
-        for number, name in enumerate(old):
-            total += self._remote_state.listed[name]
-            if number and total > STEP_SIZE:
-                del old[number:]
-                break
+    @contextlib.contextmanager
+    def _scope_of(self, backup: str) -> Iterator[_Scope]:
+        with contextlib.closing(Record(self._repository, backup)) as record:
+            listed = self._remote.listing(f"{FULL}/{backup}")
+            record.forget([name for name in record.read if name not in listed])
+            yield _Scope(RemoteState(listed, record.read), record)
+
+    def _next_batch(self) -> bool:
+        """Upload or verify the next batch, apart from full backups, and return whether there was one."""
+        groups = self._local.upload_groups(self._top.remote, binlog=BINLOG in self._parts, fulls=FULLS in self._parts)
+        found = step(groups, self._top.remote)
+        if found is not None and not self._transfer(found, self._top):
+            self._list()
+        return found is not None
+
+    def _catch_up(self) -> None:
+        """Between two batches of a full backup, upload what must not wait for it."""
+        self._write_status()
+        while self._next_batch():
+            self._write_status()
+
+    def _next_backup(self) -> bool:
+        """Upload the next full backup, its manifest last, and return whether there was one."""
+        full = self._local.next_backup(self._top.remote)
+        if full is None:
+            return False
+        manifest = self._local.manifests()[full.name]
+        if self._upload_files(full) and (found := step([[[manifest]]], self._top.remote)):
+            self._transfer(found, self._top)
+        return True
+
+    def _upload_files(self, full: FullBackup) -> bool:
+        """Return False if the backup turns out to be damaged, or retention removes it."""
+        with self._scope_of(full.name) as scope:
+            left = collections.deque(item for item in self._local.files_of(full) if not scope.remote.has(item))
+            meter = Meter(self._report_progress, f"uploading {full.name}", sum(item.size for item in left))
+            while found := step([[itertools.islice(left, STEP_ITEMS)]], scope.remote):
+                meter.report()
+                if not self._transfer(found, scope):
+                    return False
+                while left and scope.remote.has(left[0]):
+                    meter.add(left.popleft().size)
+                self._catch_up()
+        return f"{FULL}/{full.name}" not in self._local.lost
+
+    def _transfer(self, found: Step, scope: _Scope) -> bool:
+        """Upload a batch and read it back. Return False if one of its files is damaged or gone here."""
+        if not self._verify_local(found, scope.remote) or (found.new and not self._upload(found, scope.remote)):
+            return False
+        self._read_back(found, scope)
+        return True
+
+    def _read_oldest_again(self) -> bool:
+        """Verify a batch of what is due, and return whether there was one. A backup is due with its manifest."""
+        before = self._clock() - self._again
+        old = next(self._due(self._top, before), ()) if self._again else ()
+        for backup in sorted({name.split("/")[1] for name in old if name.startswith(f"{FULL}/")}):
+            with self._scope_of(backup) as scope:
+                for batch in self._due(scope, before):
+                    self._read_again(batch, scope)
+                    self._catch_up()
+                    if self._local.next_backup(self._top.remote):
+                        return True
         if old:
-            self._read_again(old, record)
+            self._read_again(old, self._top)
         return bool(old)
 
-    def _verify_local(self, found: Step) -> bool:
+    @staticmethod
+    def _due(scope: _Scope, before: float) -> Iterator[Sequence[str]]:
+        return batches((name for name in scope.record.before(before) if name in scope.remote.read), scope.remote.listed)
+
+    def _verify_local(self, found: Step, remote: RemoteState) -> bool:
         """Verify the local files whose remote copy had a wrong checksum: the local file may be the damaged one."""
         valid = True
         for name in found.new:
             item = found.items[name]
-            if not any(copy in self._remote_state.read for copy in names.copies(item.path, self._remote_state.listed)):
+            if not any(copy in remote.read for copy in names.copies(item.path, remote.listed)):
                 continue  # new, or its upload was interrupted
             try:
                 known = item.text is not None or digest(self._path(item.path)) == item.sha256
@@ -191,7 +256,7 @@ class Uploader:
     def _path(self, *parts: str) -> str:
         return os.path.join(self._repository.directory, *parts)
 
-    def _upload(self, found: Step) -> bool:
+    def _upload(self, found: Step, remote: RemoteState) -> bool:
         """Upload a batch. Return False if retention removed one of its files meanwhile."""
         outgoing = self._path(OFFSITE if FULLS in self._parts else BINLOG_AREA, OUTGOING)
         shutil.rmtree(outgoing, ignore_errors=True)
@@ -209,23 +274,22 @@ class Uploader:
         except HaError:
             if all(os.path.exists(os.path.join(outgoing, name)) for name in found.new):
                 raise
-            self._list(self._status.record)
             return False
         finally:
             shutil.rmtree(outgoing, ignore_errors=True)
         fault_points.reach("offsite:there")
         for name in found.new:
-            self._remote_state.add(name, found.items[name].size)
+            remote.add(name, found.items[name].size)
         return True
 
-    def _read_back(self, found: Step, record: Record) -> None:
+    def _read_back(self, found: Step, scope: _Scope) -> None:
         """Read a batch back. An upload counts only after that."""
         digests = self._digests(found.items)
         for name, item in found.items.items():
             if digests[name] != item.sha256 and item.path.startswith(f"{names.LINES}/{INDEX_PATH}/"):
                 self._refuse_foreign_index(name)
-        record.add(digests, self._clock())
-        self._remote_state.read.update(digests)
+        scope.record.add(digests, self._clock())
+        scope.remote.read.update(digests)
         total = sum(found.items[name].size for name in found.new)
         self._copied, self._size = self._copied + len(found.new), self._size + total
         paths = [item.path for item in found.items.values()]
@@ -258,13 +322,13 @@ class Uploader:
                 next_step="Download that repository into an empty directory, or use another remote path for this one.",
             )
 
-    def _read_again(self, old: Sequence[str], record: Record) -> None:
+    def _read_again(self, old: Sequence[str], scope: _Scope) -> None:
         digests = self._digests(old)
         for name, found in digests.items():
-            if found != self._remote_state.read[name]:
+            if found != scope.remote.read[name]:
                 self._damaged[name] = "it has changed on the remote"
-        record.add(digests, self._clock())
-        self._remote_state.read.update(digests)
+        scope.record.add(digests, self._clock())
+        scope.remote.read.update(digests)
         self._report_progress(f"{len(digests)} files: read back again")
 
     def _troubles(self) -> list[str]:
@@ -309,7 +373,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         settings = config.load(options.config)
         if options.check:
-            holds_cluster(settings.remote, settings.remote.listing(without=(OPEN,)), settings.cluster)
+            holds_cluster(settings.remote, settings.remote.listing(without=(OPEN, names.BACKUP_DATA)), settings.cluster)
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
         found = OffsiteCopy(

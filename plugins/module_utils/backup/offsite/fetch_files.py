@@ -7,12 +7,12 @@ import concurrent.futures
 import contextlib
 import hashlib
 import os
-from typing import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Callable, Iterable, Iterator, Mapping
 
 from ... import durable_file, fault_points
-from ...units import format_size
+from ..workers import Meter
 from . import names
-from .plan import STEP_ITEMS, STEP_SIZE
+from .plan import batches
 from .remote import Remote
 
 LARGE = 256 << 20
@@ -42,11 +42,12 @@ class Fetcher:
     def texts(self, wanted: Iterable[str]) -> dict[str, bytes]:
         """Download small files and return their contents by name."""
         found = {}
-        for batch in self._batches(wanted):
+        for batch in batches(wanted, self._listed):
             self._remote.get(batch, self._coming)
             for name in batch:
                 with open(os.path.join(self._coming, name), "rb") as file:
                     found[name] = file.read()
+                os.unlink(os.path.join(self._coming, name))
                 self.read[name] = hashlib.sha256(found[name]).hexdigest()
         return found
 
@@ -81,22 +82,22 @@ class Fetcher:
     def _digests(self, wanted: Iterable[str]) -> Iterator[tuple[str, str]]:
         """Download the files and yield each one with its checksum."""
         every = tuple(wanted)
-        total, done = sum(self._listed[name] for name in every), 0
-        for batch in self._batches(name for name in every if self._listed[name] < LARGE):
+        meter = Meter(self._report_progress, "downloading", sum(self._listed[name] for name in every))
+        for batch in batches((name for name in every if self._listed[name] < LARGE), self._listed):
             self._remote.get(batch, self._coming)
             for name in batch:
                 yield name, digest(os.path.join(self._coming, name))
                 fault_points.reach("offsite:came")
-            done += sum(self._listed[name] for name in batch)
-            self._report_progress(f"{format_size(done)} of {format_size(total)}")
+            meter.add(sum(self._listed[name] for name in batch))
+            meter.report()
         large = [name for name in every if self._listed[name] >= LARGE]
         with concurrent.futures.ThreadPoolExecutor(THREADS) as pool:
             work = {pool.submit(self._resume, name): name for name in large}
             try:
                 for each in concurrent.futures.as_completed(work):
                     yield work[each], each.result()
-                    done += self._listed[work[each]]
-                    self._report_progress(f"{format_size(done)} of {format_size(total)}")
+                    meter.add(self._listed[work[each]])
+                    meter.report()
             finally:
                 for each in work:
                     each.cancel()
@@ -136,18 +137,6 @@ class Fetcher:
             file.flush()
             os.fsync(handle)
         os.rename(f"{final}.new", final)
-
-    def _batches(self, wanted: Iterable[str]) -> Iterator[Sequence[str]]:
-        batch: list[str] = []
-        total = 0
-        for name in wanted:
-            if batch and (len(batch) == STEP_ITEMS or total + self._listed[name] > STEP_SIZE):
-                yield batch
-                batch, total = [], 0
-            batch.append(name)
-            total += self._listed[name]
-        if batch:
-            yield batch
 
 
 def digest(path: str) -> str:

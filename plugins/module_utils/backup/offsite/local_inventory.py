@@ -3,13 +3,15 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
-from .. import manifest
+from .. import manifest, manifest_file
 from ..contents import Contents, FullBackup, Status
+from ..file_codec import read_chunks
 from ..index import Closed, Entry, Removed
 from ..repository import FULL, IDENTITY, STREAM, Repository
 from ..repository_reader import INDEX, REMOVED_LOG, Reader, entries
@@ -34,6 +36,7 @@ class LocalInventory:
         self._reader = Reader(repository)
         self._contents = Contents(repository.cluster)
         self._fulls: list[tuple[FullBackup, Item]] = []
+        self._manifests: dict[str, tuple[tuple[int, ...], Item]] = {}
         self.index = b""
         self.entries: tuple[Entry, ...] = ()
         self._closed: dict[tuple[str, str], Closed] = {}
@@ -42,7 +45,8 @@ class LocalInventory:
     def refresh(self) -> None:
         """:raises HaError: ``archive_unreadable``."""
         self._contents = self._reader.read()
-        manifests = [(full, self._manifest(full)) for full in self._contents.fulls if not full.problem]
+        self._manifests = {full.name: self._manifest(full.name) for full in self._contents.fulls}
+        manifests = [(full, self._manifests[full.name][1]) for full in self._contents.fulls if not full.problem]
         self._fulls = [(full, item) for full, item in manifests if item.size]
         self._fulls.sort(key=lambda each: (each[0].manifest.finished_at, each[0].name), reverse=True)
         text = self._whole_lines(INDEX_PATH)
@@ -64,7 +68,9 @@ class LocalInventory:
     def upload_groups(self, remote: RemoteState, *, binlog: bool, fulls: bool) -> Iterator[Sequence[Iterable[Item]]]:
         """Yield the upload groups for ``plan.step``. The binlog is first: it is small, and every full backup needs it.
 
-        :raises HaError: ``offsite_ahead``, ``manifest_broken``, ``archive_unreadable``.
+        The files of the full backups are not among them: see ``files_of``.
+
+        :raises HaError: ``offsite_ahead``, ``archive_unreadable``.
         """
         identity = Item.of(IDENTITY, self._whole_lines(IDENTITY))
         if not remote.has(identity):
@@ -90,8 +96,11 @@ class LocalInventory:
                 # It is shorter if a download found the remote's damaged. The backups must still be copied.
                 path = f"{FULL}/{manifest.proofs_of(full.name)}"
                 yield [self._growing(path, remote, may_be_shorter=True)]
-            elif not any(f"{FULL}/{full.name}/{file.path}" in self.lost for file in full.manifest.files):
-                yield [self._files_of(full), [item]]
+
+    def next_backup(self, remote: RemoteState) -> Optional[FullBackup]:
+        """Return the newest full backup that is not on the remote, and not known to be damaged here."""
+        damaged = {path.split("/")[1] for path in self.lost if path.startswith(f"{FULL}/")}
+        return next((full for full, item in self._fulls if not remote.has(item) and full.name not in damaged), None)
 
     def has_index(self, remote: RemoteState) -> bool:
         return INDEX_PATH not in self.lost and verified_length(self._pieces(remote), remote) == len(self.index)
@@ -148,12 +157,29 @@ class LocalInventory:
                     yield Item(path_of(entry), size, entry.stored_sha256)
 
     # --- full backups ------------------------------------------------------------------------------------------------
-    def _manifest(self, full: FullBackup) -> Item:
-        path = f"{FULL}/{full.name}/{manifest.MANIFEST}"
-        return Item.of(path, self._whole_lines(path))
+    def _manifest(self, name: str) -> tuple[tuple[int, ...], Item]:
+        """Return a manifest, with what shows that it is unchanged. It is read only once."""
+        path, checksum = f"{FULL}/{name}/{manifest.MANIFEST}", hashlib.sha256()
+        try:
+            info = os.stat(self._path(path))
+            seen = info.st_ino, info.st_size, info.st_mtime_ns
+            if name in self._manifests and self._manifests[name][0] == seen:
+                return self._manifests[name]
+            for chunk in read_chunks(self._path(path)):
+                checksum.update(chunk)
+        except FileNotFoundError:
+            return (), Item.of(path, b"")
+        return seen, Item(path, info.st_size, checksum.hexdigest())
 
-    def _files_of(self, full: FullBackup) -> Iterator[Item]:
-        top = f"{FULL}/{full.name}"
+    def files_of(self, listed: FullBackup) -> Iterator[Item]:
+        """Yield the files of a backup except its manifest; none if it is incomplete, which is added to ``lost``.
+
+        :raises HaError: ``manifest_broken``.
+        """
+        top, full = f"{FULL}/{listed.name}", manifest_file.inspect(self._repository, listed)
+        if full.problem:
+            self.lost[top] = full.problem
+            return
         for file in full.manifest.files:
             if not names.is_safe_path(file.path):
                 raise HaError("manifest_broken", f"{top}: its manifest lists an invalid path {file.path[:100]!r}")

@@ -15,8 +15,12 @@ from __future__ import annotations
 import re
 from typing import Collection, Iterator, Optional
 
+from ..manifest import MANIFEST
+
 LINES = "lines"
 DIRECTORIES = "directories.json"
+BACKUP_DATA = "full/*/*"
+"""The directories that hold the files of full backups. They are listed for one backup at a time."""
 MAX_UPLOADS = 9
 """Maximum number of uploads of one file."""
 _SEGMENT = re.compile(r"(\d{12})-(\d{12})(?:~[2-9])?")
@@ -35,6 +39,12 @@ def copies(path: str, listed: Collection[str]) -> tuple[str, ...]:
 def unused_name(path: str, listed: Collection[str]) -> str:
     """Return the next unused name, or "" if the file was uploaded too often."""
     return next((name for name in _possible(path) if name not in listed), "")
+
+
+def backup_of(name: str) -> str:
+    """Return the full backup that a remote file is a part of; empty for its manifest, and for any other file."""
+    parts = name.split("/", 2)
+    return parts[1] if len(parts) == 3 and parts[0] == "full" and parts[2].partition("~")[0] != MANIFEST else ""
 
 
 def segment_name(path: str, begin: int, end: int) -> str:

@@ -12,7 +12,7 @@ import dataclasses
 import hashlib
 import itertools
 import json
-from typing import Iterable, Mapping, Optional
+from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
 from .. import index
@@ -118,6 +118,19 @@ def step(groups: Iterable[Iterable[Iterable[Item]]], remote: RemoteState) -> Opt
             if lacking:
                 break
     return Step(found, frozenset(new)) if found else None
+
+
+def batches(wanted: Iterable[str], sizes: Mapping[str, int]) -> Iterator[Sequence[str]]:
+    batch: list[str] = []
+    total = 0
+    for name in wanted:
+        if batch and (len(batch) == STEP_ITEMS or total + sizes[name] > STEP_SIZE):
+            yield batch
+            batch, total = [], 0
+        batch.append(name)
+        total += sizes[name]
+    if batch:
+        yield batch
 
 
 def _new_name(item: Item, remote: RemoteState) -> str:

@@ -34,7 +34,7 @@ class Remote(Protocol):
     def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
         """Return the size of each file; empty if the directory is empty or does not exist yet.
 
-        :param under: list only this directory. ``without``: directories in it that are not entered.
+        :param under: list only this directory. ``without``: directories in it that are not entered, with ``*``.
         """
 
     def put(self, directory: str) -> None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 
 import contextlib
 import json
-from typing import Iterator, Mapping
+import zlib
+from typing import Mapping, Sequence
 
 from ...errors import HaError
 from .. import index, manifest
@@ -32,8 +33,8 @@ class RemoteContents:
 
         :raises HaError: ``offsite_empty``, ``offsite_foreign``, ``offsite_damaged``, ``offsite_failed``.
         """
-        listed = remote.listing(without=(increments.OPEN,))
-        self.listed = {name: size for name, size in listed.items() if names.is_safe_path(name)}
+        self._remote = remote
+        self.listed = _safe(remote.listing(without=(increments.OPEN, names.BACKUP_DATA)))
         if not holds_cluster(remote, self.listed, cluster):
             raise HaError(
                 "offsite_empty",
@@ -55,12 +56,34 @@ class RemoteContents:
         self.removed_log = _lines(f"{FULL}/{REMOVED_LOG}", self._texts)
         self.gone = {json.loads(line)["name"] for line in self.removed_log.splitlines()}
         self.missing: dict[str, str] = {}
-        self._manifests = {
-            found.name: (found, text)
-            for found, text in _manifests(self._texts, self.missing)
-            if found.name not in self.gone and is_complete(found, self.listed)
-        }
+        self._manifests: dict[str, tuple[Manifest, bytes]] = {}
+        for name in sorted({name.split("/")[1] for name in self.listed if name.startswith(f"{FULL}/")} - self.gone):
+            self._read_backup(name, fetcher)
         self.open_file = OpenFileDownload(remote, increments.directory_after(self.entries), self.missing)
+
+    def _read_backup(self, name: str, fetcher: Fetcher) -> None:
+        """Add a backup if it is complete. Its manifest may be long, and is kept as a summary and compressed."""
+        path = f"{FULL}/{name}/{manifest.MANIFEST}"
+        copies = names.copies(path, self.listed)
+        if not copies:
+            return
+        text = _newest_json(path, fetcher.texts(copies))
+        try:
+            found = manifest.parse(text.decode())
+        except HaError as error:
+            self.missing[path] = error.message
+            return
+        if found.name != name:
+            self.missing[path] = f"it is the manifest of {found.name}"
+        elif is_complete(found, self.files_of(name)):
+            self._manifests[name] = found.summary(), zlib.compress(text, 1)
+
+    def files_of(self, name: str) -> dict[str, int]:
+        """List a full backup. ``listed`` has none of its subdirectories."""
+        return _safe(self._remote.listing(f"{FULL}/{name}"))
+
+    def files_in_manifest(self, name: str) -> Sequence[manifest.File]:
+        return manifest.parse(self.manifest_text(name).decode()).files
 
     def contents(self) -> Contents:
         """Return what a download of everything would contain."""
@@ -81,7 +104,7 @@ class RemoteContents:
         return max((self.listed[name] for name in names.copies(path, self.listed)), default=0)
 
     def manifest_text(self, name: str) -> bytes:
-        return self._manifests[name][1]
+        return zlib.decompress(self._manifests[name][1])
 
     def proofs(self, name: str) -> bytes:
         """Return the verification log of a backup. If that is damaged, the backup counts as not verified."""
@@ -100,10 +123,10 @@ class RemoteContents:
 
 
 def _is_metadata(name: str) -> bool:
-    """Return whether a remote file is metadata that describes other files."""
+    """Return whether a remote file is metadata that describes other files, except a manifest."""
     path = name.partition("~")[0]
     in_full = path.startswith(f"{FULL}/") and path.count("/") == 2
-    describes_backup = in_full and path.endswith((f"/{manifest.MANIFEST}", f"/{names.DIRECTORIES}"))
+    describes_backup = in_full and path.endswith(f"/{names.DIRECTORIES}")
     return path == IDENTITY or describes_backup or names.parse_segment(name) is not None
 
 
@@ -116,20 +139,8 @@ def _newest_json(path: str, texts: Mapping[str, bytes]) -> bytes:
     return b""
 
 
-def _manifests(texts: Mapping[str, bytes], errors: dict[str, str]) -> Iterator[tuple[Manifest, bytes]]:
-    """Yield each manifest with its text. Unreadable ones are added to ``errors``."""
-    paths = {name.partition("~")[0] for name in texts if name.partition("~")[0].endswith(f"/{manifest.MANIFEST}")}
-    for path in sorted(paths):
-        manifest_text = _newest_json(path, texts)
-        try:
-            found = manifest.parse(manifest_text.decode())
-        except HaError as error:
-            errors[path] = error.message
-            continue
-        if path == f"{FULL}/{found.name}/{manifest.MANIFEST}":
-            yield found, manifest_text
-        else:
-            errors[path] = f"it is the manifest of {found.name}"
+def _safe(listed: Mapping[str, int]) -> dict[str, int]:
+    return {name: size for name, size in listed.items() if names.is_safe_path(name)}
 
 
 def _lines(path: str, texts: Mapping[str, bytes]) -> bytes:

@@ -19,11 +19,11 @@ import time
 from typing import Callable, Mapping, Optional
 
 from ...errors import HaError
+from ...rows.chunks import IntegerKeySplitter
 from ...rows.lookup import Bound
 from ...server.session import Session
 from .. import findings
 from ..chunk_compare import ChunkProgress, Limits, ReplicaProgress, WholeTable
-from ..chunks import IntegerKeySplitter
 from ..findings import TableResult
 from ..queries import Table
 from .queries import RecentTable

@@ -42,6 +42,7 @@ class BackupStatus:
     next_step: str = ""
     facts: tuple[tuple[str, str], ...] = ()
     state: str = ""
+    jobs: tuple[str, ...] = ()
 
 
 def catalogue(cluster: Fields) -> Fields:
@@ -98,6 +99,7 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
         next_step=" ".join(dict.fromkeys(str(step) for step in steps if step)),
         facts=tuple(_facts(cluster, data, now)),
         state=state if state in STATES else "",
+        jobs=() if trouble else job_lines(data, now),
     )
 
 
@@ -166,6 +168,15 @@ def _failure(failure: Fields) -> str:
     times = real(failure.get("times")) or 1
     often = f"failed {times:g} times, first" if times > 1 else "failed"
     return f"The full backup {failure.get('schedule')} {often} at {utc(failure.get('since'))}: {failure.get('why')}"
+
+
+def job_lines(data: Fields, now: float) -> tuple[str, ...]:
+    """Return a line for each backup, restore, verification or upload that is under way."""
+    return tuple(
+        f"{_capitalize(job.get('kind'))}, {'paused' if job.get('paused') else 'running'} for"
+        f" {format_duration(age(job.get('since'), now), coarse=True)}: {job.get('line')}"
+        for job in map(mapping, sequence(data.get("jobs")))
+    )
 
 
 def count_damaged(data: Fields) -> int:

@@ -10,9 +10,9 @@ from __future__ import annotations
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from ...consistency.chunks import ChunkSize
 from ...consistency.queries import Table
 from ...rows import canonical
+from ...rows.chunks import ChunkSize
 from ...rows.layout import Layout
 from ...rows.lookup import Bound, Range, quoted, within
 from ...server.session import Session

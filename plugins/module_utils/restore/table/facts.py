@@ -8,7 +8,7 @@ from typing import Any, Mapping, Optional
 
 from ...backup import definitions
 from ...binlog.statement_names import TableName
-from ...consistency.tables import layout
+from ...rows.layout_reader import read_layout
 from ...server.session import Session
 from .definition import Facts, TableSnapshot, Trigger, body_of, parse, quote_table
 
@@ -42,7 +42,7 @@ def stored_name(session: Session, named: TableName, *, within: float) -> TableNa
 def read(session: Session, named: TableName, *, within: float) -> Optional[Facts]:
     """Return the table's metadata; None if it does not exist or is a view."""
     status = session.one(_TABLE_STATUS, named, within=within)
-    found = layout(session, named, within=within) if status else None
+    found = read_layout(session, named, within=within) if status else None
     if found is None:
         return None
     return Facts(

@@ -9,7 +9,10 @@ from typing import Mapping, Optional, TypeVar, cast
 from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...rows import session_settings
+from ...rows.chunks import COUNT
+from ...rows.session_settings import NO_EXECUTION_LIMIT
 from ...server import schema
+from ...server.deadline import StallTimeout
 from ...server.session import Login, Session, StatementFailed
 from ...units import format_size
 from . import facts
@@ -27,7 +30,7 @@ _GROUP_PRIMARY = (
     " WHERE MEMBER_ID = @@GLOBAL.server_uuid AND MEMBER_STATE = 'ONLINE' AND MEMBER_ROLE = 'PRIMARY'"
 )
 _LOCK_WAIT_TIMEOUT = 1205
-_COUNT_TIMEOUT = 3600
+_COUNT_TIMEOUT = StallTimeout(600)
 """Timeout in seconds for counting a table's rows."""
 
 Self = TypeVar("Self", bound="PrimaryConnection")
@@ -153,8 +156,8 @@ class PrimaryConnection:
         return parse(*table, str(shown["Create Table"])).auto_increment
 
     def count_rows(self, table: TableName) -> int:
-        sql = f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {quote_table(table)}"
-        return int(self.session.one(sql, within=float(_COUNT_TIMEOUT))["number"])
+        sql = f"SELECT {NO_EXECUTION_LIMIT} {COUNT} FROM {quote_table(table)}"
+        return int(self.session.one(sql, within=_COUNT_TIMEOUT)["number"])
 
     def require_space(self, size: int) -> None:
         """Check that tables of this size in bytes fit on the disk.

@@ -11,8 +11,8 @@ from typing import Callable, Mapping
 
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
-from ...consistency.tables import layout
 from ...errors import HaError
+from ...rows.layout_reader import read_layout
 from ...rows.lookup import Range, Statement, within
 from ...server.session import Session, StatementFailed
 from . import json_values, statements
@@ -44,7 +44,7 @@ def send(
     :raises HaError: ``recover_interrupted``; ``recover_inexact``; ``recover_row_too_large``.
     """
     staging = Table(into, table.layout)
-    if layout(primary, into, within=statement) != table.layout:
+    if read_layout(primary, into, within=statement) != table.layout:
         raise _inexact(f"the definition of {staging} does not match the restored table")
     texts = RowReader(copy, table, bounds, statement=statement)
     packet = int(primary.one("SELECT @@SESSION.max_allowed_packet AS bytes", within=statement)["bytes"])
