@@ -20,6 +20,7 @@ from benchmarks import (
     group_replication,
     haproxy_outage,
     innodb_cluster,
+    large_database,
     large_transaction,
     manager_clusters,
     manager_failover,
@@ -100,6 +101,7 @@ BENCHMARKS: Mapping[str, Entry] = {
     restore_cluster.NAME: Entry(
         restore_cluster.run, "from wiped hosts to the first write, versus point_in_time plus site, at two sizes", 1
     ),
+    large_database.NAME: Entry(large_database.run, "growth of each job to 20,000 tables and to 10 GB (by name)", 0),
     migration.NAME: Entry(migration.run, "write outage of a cutover and of its rollback (by name)", 0),
     playbook_time.NAME: Entry(playbook_time.run, "site on empty hosts and unchanged, versus an earlier release", 1),
     clone.NAME: Entry(clone.run, "mysql_clone versus a plain CLONE statement, in pairs", 5),

@@ -9,9 +9,10 @@ from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare, recheck, tables
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare, recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout_reader import read_layout
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.session_settings import reading
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 
@@ -76,7 +77,7 @@ class Servers:
         :raises HarnessError: it does not exist.
         """
         named = TableName(self.schema, name)
-        layout = tables.layout(self.primary, named, within=STATEMENT)
+        layout = read_layout(self.primary, named, within=STATEMENT)
         if layout is None:
             raise HarnessError(f"table {name} does not exist")
         return Table(named, layout)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -94,6 +95,19 @@ class Archive:
         if self._unit("Result") != "success":
             raise HarnessError(f"the full backup failed: {self._shell(f'journalctl -n 5 -o cat -u {FULL_UNIT}')}")
         return max(name for name in self.full_backups() if name.endswith("-clone"))
+
+    def run_schedule(self, meanwhile: Callable[[], object], within: float) -> dict[str, Any]:
+        """Start what the timer of the clone backup starts, and return the report of the verification that follows."""
+        report = f"{COPIES}/reports/*-restore.json"
+        self._shell(f"rm -f {report}; systemctl start --no-block $(systemctl show -P Unit {FULL_UNIT}.timer)")
+
+        def has_ended() -> bool:
+            meanwhile()
+            return not self._shell("systemctl list-jobs --no-legend 'lossless-mysql-ha-[fv]*'")
+
+        hint = "journalctl -u 'lossless-mysql-ha-[fv]*'"
+        wait_until(has_ended, deadline=within, what="the backup and its verification", hint=hint, every=5.0)
+        return dict(json.loads(self._shell(f"cat {report} 2>/dev/null || echo {{}}")))
 
     def full_backups(self) -> list[str]:
         names = self._shell(f"ls {REPOSITORY}/full").split()

@@ -96,10 +96,7 @@ class Backups:
     def create(self) -> None:
         self.remove()
         self.root.mkdir(mode=0o700)
-        shutil.copytree(
-            CHECKOUT / "plugins" / "module_utils", self.root / _LIBRARY, ignore=shutil.ignore_patterns("__pycache__")
-        )
-        shutil.copy(backup_job.__file__, self.root)
+        self.install(CHECKOUT)
         dialect = Dialect(version_tuple(self._first.sql("SELECT VERSION() AS version")[0]["version"]))
         for user, duty in ((backup_job.BACKUP_USER, accounts.BACKUP), (backup_job.STREAM_USER, accounts.STREAM)):
             self._first.sql(
@@ -108,6 +105,13 @@ class Backups:
             )
         config = {"cluster": backup_job.CLUSTER, "directory": REPOSITORY, "members": self._members, "server_id": 4242}
         self._write("stream.json", {**config, "user": backup_job.STREAM_USER, "compress": True})
+
+    def install(self, collection: Path, directory: str = ".") -> str:
+        """Copy the library of a release into a directory of ``root``, and return its ``program``."""
+        target, ignored = self.root / directory, shutil.ignore_patterns("__pycache__")
+        shutil.copytree(collection / "plugins" / "module_utils", target / _LIBRARY, ignore=ignored)
+        shutil.copy(backup_job.__file__, target)
+        return f"{directory}/backup_job.py"
 
     def remove(self) -> None:
         self.stop_stream()

@@ -7,6 +7,7 @@ import secrets
 import shutil
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
@@ -112,3 +113,11 @@ def wait_applied(reach: Access, primary: str) -> int:
             if not wait_executed(pool.session(member.name), gtids, timeout=600, statement=10):
                 raise HarnessError(f"{member.name} has not caught up after ten minutes")
     return len(GtidSet.parse(gtids))
+
+
+def sustainable_rate(load: FullLoad, reach: Access, primary: str, workload: str, seconds: float = 20.0) -> float:
+    """Return the transactions per second at full load, including the time that the replicas need to catch up."""
+    before, began = wait_applied(reach, primary), time.monotonic()
+    with load.running(reach.write_endpoint, workload):
+        time.sleep(seconds)
+    return (wait_applied(reach, primary) - before) / (time.monotonic() - began)

@@ -20,6 +20,7 @@ from drills.backup import (
     stream,
     table_recovery,
 )
+from drills.backup.busy_verification import at_half_load, over_several_nights
 from drills.backup.drill_options import DrillOptions, Outcome
 from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
@@ -36,7 +37,7 @@ Case = Callable[[Cluster, DrillOptions], Outcome]
 
 @dataclass(frozen=True)
 class Drill:
-    """A backup drill. ``under_load``: clients write meanwhile. ``by_role``: it needs the role ``backup`` deployed."""
+    """A backup drill. ``under_load``: the lab's writer runs. ``by_role``: it needs the role ``backup`` deployed."""
 
     description: str
     cases: Mapping[str, Case]
@@ -69,9 +70,10 @@ DRILLS: Mapping[str, Drill] = {
         (restores.TOO_LATE,),
     ),
     "restore_verification": Drill(
-        "The backup of each method is restored, replicates from the primary, and is compared",
-        {"restore_verification": restores.verification},
+        "The backup of each method is restored, replicates from the busy cluster, and is compared",
+        {"restore_verification": at_half_load(restores.verification), "time_budget": at_half_load(over_several_nights)},
         (restores.CHANGED_BEHIND,),
+        under_load=False,
     ),
     "table_recovery": Drill(
         "Rows are deleted, then the table is dropped: every row is recovered each time",

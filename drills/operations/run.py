@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from drills.comeback.judge import Check, trouble
 from drills.comeback.stage import RUN_ERRORS
-from drills.operations import certificates, habits, rebuild, rolling_restart
+from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart
 from drills.operations.stage import SCHEMA, Stage
 from drills.rounds import run_case, write_report
 from harness import manager
@@ -48,6 +48,10 @@ DRILLS: Mapping[str, Drill] = {
         certificates.MUTANTS,
     ),
     "rolling_restart": Drill("Every host is rebooted under load", (rolling_restart.reboot,), rolling_restart.MUTANTS),
+    "many_tables": Drill(
+        "Clone, deployment, failover, backup, verification and consistency check with 20,000 tables",
+        (many_tables.tenants,),
+    ),
     "ordinary_habits": Drill(
         "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
         (habits.events, habits.flush, habits.warnings),
@@ -64,6 +68,10 @@ TITLES = {
     "events": "Scheduled events keep their status",
     "errant": "FLUSH leaves no errant transaction",
     "reported": "The status warns",
+    "verified": "A verification follows the backup, and passes",
+    "catalogue": "The backup host answers the manager throughout",
+    "consistent": "Every table is the same on every server",
+    "progress": "Long jobs show their progress and an estimate",
     "refusal": "The playbook refuses, and says what to do",
     "failover": "A crash gets a proven failover",
     "pause": "Writes continued",

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A local S3 store served by rclone, behind a write-once account.
+"""A local S3 store served by rclone or SeaweedFS, behind a write-once account.
 
 The account may read, list and create objects. Deletes and overwrites are refused and recorded.
 """
 
 from __future__ import annotations
 
+import base64
 import contextlib
+import hashlib
 import http.client
 import http.server
 import os
 import shutil
+import socket
 import subprocess
 import threading
 import urllib.parse
@@ -19,6 +22,7 @@ from pathlib import Path
 
 from waiting import eventually
 
+from harness import seaweedfs
 from lab import conda_forge
 
 KEY, SECRET = "copies", "canary-of-the-store"
@@ -57,16 +61,19 @@ class Account(http.server.ThreadingHTTPServer):
         self.store = port
         self.refused: list[str] = []
         self.written: list[str] = []
+        self.requests: list[str] = []
         self.cut = 1 << 60
         self.guard = threading.Lock()
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
     server: Account
 
     def _pass(self) -> None:
         path, _question, asked = self.path.partition("?")
+        self.server.requests.append(f"{self.command} {urllib.parse.unquote(self.path)}")
         query = urllib.parse.parse_qs(asked, keep_blank_values=True)
         makes = (self.command == "PUT" and "partNumber" not in query) or (
             self.command == "POST" and "uploadId" in query
@@ -124,24 +131,58 @@ def store(place: Path) -> Iterator[Account]:
     try:
         eventually(lambda: b"127.0.0.1:" in (place / "said").read_bytes())
         port = int((place / "said").read_text().partition("127.0.0.1:")[2].partition("/")[0])
-        account = Account(port)
-        threading.Thread(target=account.serve_forever, daemon=True).start()
-        try:
+        with write_once(port) as account:
             yield account
-        finally:
-            account.shutdown()
-            account.server_close()
     finally:
         served.terminate()
         served.wait(20)
 
 
-def configuration(account: Account, path: Path) -> Path:
+@contextlib.contextmanager
+def write_once(port: int) -> Iterator[Account]:
+    account = Account(port)
+    threading.Thread(target=account.serve_forever, daemon=True).start()
+    try:
+        yield account
+    finally:
+        account.shutdown()
+        account.server_close()
+
+
+class SeaweedFS:
+    """A real S3 server. As an account, it may do everything."""
+
+    def __init__(self, place: Path) -> None:
+        self._place = place
+        (place / "s3.json").write_text(seaweedfs.identities(KEY, SECRET))
+        with contextlib.ExitStack() as stack:
+            held = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _each in range(seaweedfs.PORTS)]
+            self._ports = [each.getsockname()[1] for each in held]
+        self.server_port = self._ports[0]
+
+    def start(self) -> None:
+        with (self._place / "log").open("ab") as log:
+            command = [seaweedfs.program(), *seaweedfs.arguments(str(self._place), "127.0.0.1", self._ports)]
+            self.process = subprocess.Popen(command, stdout=log, stderr=log)
+        eventually(lambda: self.request("GET", "")[0] == 200, 90)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def request(self, method: str, path: str, body: str = "", *headers: str) -> tuple[int, str]:
+        """Send a signed request that rclone has no command for."""
+        md5 = base64.b64encode(hashlib.md5(body.encode()).digest()).decode()
+        headers += (f"x-amz-content-sha256: {hashlib.sha256(body.encode()).hexdigest()}", f"Content-MD5: {md5}")
+        command = ["curl", "-s", "--noproxy", "*", "-w%{http_code}", "-K-", "--aws-sigv4", "aws:amz:us-east-1:s3"]
+        command += [f"-H{each}" for each in (*headers, "Content-Type: application/xml")]
+        command += [f"-X{method}", "--data-binary", body, f"http://127.0.0.1:{self.server_port}/{path}"]
+        done = subprocess.run(command, input=f"user={KEY}:{SECRET}", capture_output=True, text=True, check=False)
+        return int(done.stdout[-3:]), done.stdout[:-3]
+
+
+def configuration(account: Account | SeaweedFS, path: Path) -> Path:
     """Write an rclone configuration for the account."""
-    path.write_text(
-        f"[offsite]\ntype = s3\nprovider = Other\naccess_key_id = {KEY}\nsecret_access_key = {SECRET}\n"
-        f"endpoint = http://127.0.0.1:{account.server_port}\nregion = us-east-1\nforce_path_style = true\n"
-        "no_check_bucket = true\n"
-    )
+    path.write_text(seaweedfs.rclone_configuration(KEY, SECRET, f"127.0.0.1:{account.server_port}"))
     path.chmod(0o600)
     return path

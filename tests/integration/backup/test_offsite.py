@@ -61,7 +61,7 @@ class Host:
     def run(self, module: Any, *arguments: str, fault: str = "", tries: int = 2) -> tuple[int, Any]:
         """:returns: the exit status, and the result or the error output."""
         environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), VARIABLE: fault}
-        environment |= {"RCLONE_RETRIES": str(tries), "RCLONE_LOW_LEVEL_RETRIES": str(tries)}
+        environment |= {"RCLONE_RETRIES": str(tries), "RCLONE_LOW_LEVEL_RETRIES": str(tries)} if tries else {}
         command = [sys.executable, "-m", module.__name__, "--config", str(self._config), *arguments]
         done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=300, check=False)
         assert s3.SECRET not in done.stdout + done.stderr + self._asked.read_text()
