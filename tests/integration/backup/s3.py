@@ -164,7 +164,8 @@ class SeaweedFS:
         with (self._place / "log").open("ab") as log:
             command = [seaweedfs.program(), *seaweedfs.arguments(str(self._place), "127.0.0.1", self._ports)]
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
-        eventually(lambda: self.request("GET", "")[0] == 200, 90)
+        # It answers some seconds before it can store anything.
+        eventually(lambda: self.request("PUT", "ready")[0] and self.request("PUT", "ready/x", "x" * 9999)[0] == 200, 90)
 
     def kill(self) -> None:
         self.process.kill()

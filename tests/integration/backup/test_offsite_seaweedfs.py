@@ -18,7 +18,7 @@ from waiting import eventually
 from tests.unit.backup.fake_remote import add_tables, lies_in, small, written
 
 pytestmark = pytest.mark.long
-LOCK = """<ObjectLockConfiguration xmlns="http://s3.amazonaws.com/doc/2006-03-01/">
+LOCK = """<ObjectLockConfiguration>
 <ObjectLockEnabled>Enabled</ObjectLockEnabled>
 <Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"""
 
@@ -82,7 +82,7 @@ def test_interrupted_multipart_upload_is_invisible_and_repeated(server, world, t
         account.cut = 60 << 20
         code, said = host.run(copy, tries=1)
         assert code == 1 and "[offsite_failed]" in said
-        assert "large.ibd" in server.request("GET", "bucket?uploads=")[1]
+        assert "large.ibd" in server.request("GET", "bucket?uploads=")[1], said
         assert server.request("GET", f"bucket/ledger/full/{world.backups[-1].full.name}/manifest.json")[0] == 404
         account.cut = 1 << 60
         assert_complete(host)

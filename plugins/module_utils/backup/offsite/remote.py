@@ -7,11 +7,13 @@ argument or in the environment. Nothing here deletes or overwrites a remote file
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
 import subprocess
 import tempfile
+import threading
 from typing import Iterator, Optional, Protocol, Sequence
 
 from ...errors import HaError
@@ -24,6 +26,8 @@ _NEVER_OVERWRITE = ("--immutable", "--size-only", "--no-update-modtime")
 """An existing file of the same size is left alone; one of another size is an error."""
 _FAIL_FAST = ("--low-level-retries=2", "--contimeout=10s")
 """For the first request of a run. Otherwise rclone retries an unreachable S3 store silently for many minutes."""
+_PROBE_EVERY, _PROBES = 20.0, 3
+"""During a long command, the remote is probed. It is down if this many probes in a row fail or take that long."""
 _SHA256 = re.compile(r"([0-9a-f]{64})  (.+)")
 _RETRY_HINT = "Fix the error that rclone reports and run it again: it resumes where it stopped."
 
@@ -60,17 +64,15 @@ class Rclone:
         # Newer releases log the reason for a fatal error at level NOTICE.
         self.command = [program, f"--config={config}", "--log-level=NOTICE", f"--transfers={transfers}"]
         self.command += [f"--bwlimit={bandwidth}M"] if bandwidth else []
-        self._place = place
+        # Without the slash rclone asks whether it is a file, and a versioned bucket of SeaweedFS says yes.
+        self._place = place if place.endswith((":", "/")) else f"{place}/"
         self._hashes: Optional[frozenset[str]] = None
-
-    def _at(self, name: str) -> str:
-        return f"{self._place}{'' if self._place.endswith((':', '/')) else '/'}{name}"
 
     def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
         """:raises HaError: ``offsite_failed``, ``rclone_missing``, like the other methods."""
-        place, top = (self._at(under), f"{under}/") if under else (self._place, "")
+        top = f"{under}/" if under else ""
         how = ["--recursive", "--files-only", "--format=sp", *(f"--exclude=/{name}/**" for name in without)]
-        output = self._run("lsf", place, *how, *_FAIL_FAST, ok_codes=(0, _NOT_FOUND))
+        output = self._run("lsf", self._place + top, *how, *_FAIL_FAST, ok_codes=(0, _NOT_FOUND))
         found = (line.partition(";") for line in output.split("\n") if line)
         return {top + name: int(size) for size, _separator, name in found}
 
@@ -89,21 +91,71 @@ class Rclone:
 
     def get(self, names: Sequence[str], directory: str) -> None:
         self._run("copy", self._place, directory, "--no-traverse", given=names)
+        # With version_at, rclone 1.60 finds a file only by listing its directory.
+        missing = [name for name in names if not os.path.exists(os.path.join(directory, name))]
+        if missing:
+            self._run("copy", self._place, directory, given=missing)
 
     def read(self, name: str, begin: int = 0) -> Iterator[bytes]:
+        is_found = False
+        for chunk in self._output(["cat", self._place + name, f"--offset={begin}"]):
+            is_found = True
+            yield chunk
+        if not is_found:  # see get
+            with tempfile.NamedTemporaryFile(buffering=0) as listed:
+                listed.write(os.fsencode(f"{name}\n"))
+                yield from self._output(["cat", self._place, f"--files-from-raw={listed.name}", f"--offset={begin}"])
+
+    def _output(self, arguments: Sequence[str]) -> Iterator[bytes]:
         with tempfile.TemporaryFile() as errors:
-            arguments = ["cat", self._at(name), f"--offset={begin}"]
             process = self._start(arguments, errors.fileno())
             try:
                 if process.stdout is None:
                     raise AssertionError("its output is a pipe")
-                yield from iter(lambda: process.stdout.read(_CHUNK), b"")  # type: ignore[union-attr]
+                with self._while_reachable(process):
+                    yield from iter(lambda: process.stdout.read(_CHUNK), b"")  # type: ignore[union-attr]
                 if process.wait():
                     errors.seek(0)
                     raise _failed(arguments, errors.read())
             finally:
                 process.kill()
                 process.communicate()
+
+    @contextlib.contextmanager
+    def _while_reachable(self, process: subprocess.Popen[bytes]) -> Iterator[None]:
+        """End a transfer when the remote is down. rclone would retry every part of every file, silently, for hours."""
+        ended = threading.Event()
+        failures: list[HaError] = []
+
+        def watch() -> None:
+            while len(failures) < _PROBES:
+                if ended.wait(_PROBE_EVERY):
+                    return
+                try:
+                    self._probe()
+                    failures.clear()
+                except HaError as error:
+                    failures.append(error)
+            process.kill()
+
+        threading.Thread(target=watch, name="remote-probe", daemon=True).start()
+        try:
+            yield
+        finally:
+            ended.set()
+        if len(failures) >= _PROBES:
+            raise failures[-1]
+
+    def _probe(self) -> None:
+        arguments = ["lsf", self._place, *_FAIL_FAST]
+        with self._start(arguments, subprocess.PIPE) as process:
+            try:
+                errors = process.communicate(timeout=_PROBE_EVERY)[1]
+            except subprocess.TimeoutExpired:
+                process.kill()
+                errors = f"the remote did not respond within {_PROBE_EVERY:g} s".encode()
+        if process.returncode not in (0, _NOT_FOUND):
+            raise _failed(arguments, errors)
 
     def _start(self, arguments: Sequence[str], errors: int, given: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
         try:
@@ -127,7 +179,8 @@ class Rclone:
         listed = ["--files-from-raw=-"] if given else []
         process = self._start([*arguments, *listed], subprocess.PIPE, subprocess.PIPE if given else subprocess.DEVNULL)
         try:
-            out, errors = process.communicate("".join(f"{name}\n" for name in given).encode() if given else None)
+            with self._while_reachable(process):
+                out, errors = process.communicate("".join(f"{name}\n" for name in given).encode() if given else None)
         finally:
             process.kill()
         if process.returncode not in ok_codes:
