@@ -62,7 +62,7 @@ def packing_seconds(releases: Releases, tablespace: Path) -> dict[str, float]:
     """Pack and unpack a file with each release and with zstd. ``zstd -d`` has one thread, so several share parts."""
     if not shutil.which("zstd"):
         install("zstd")
-    cores, found = len(os.sched_getaffinity(0)), {}
+    cores, found = len(os.sched_getaffinity(0)), dict[str, float]()
     with tempfile.TemporaryDirectory(dir=WORK) as place:
 
         def timed(script: str) -> float:

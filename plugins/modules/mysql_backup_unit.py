@@ -98,7 +98,7 @@ next_step:
 
 from typing import Any, Callable, Mapping
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.ansible_module import Outcome, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import unit_run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import long_step
 
@@ -112,9 +112,9 @@ SPEC: dict[str, Any] = {
 }
 
 
-def run_unit(params: Mapping[str, Any], check_mode: bool, _warn: Callable[[str], None]) -> Outcome:
+def run_unit(params: Mapping[str, Any], check_mode: bool, _warn: Callable[[str], None]) -> glue.Outcome:
     if check_mode:
-        return Outcome(True, {"status": 0, "message": "", "newest_backup": "", **long_step.FINISHED})
+        return glue.Outcome(True, {"status": 0, "message": "", "newest_backup": "", **long_step.FINISHED})
     job, name = params["job"], params["name"]
     values = long_step.follow(
         f"{unit_run.PROGRESS_DIRECTORY}/{unit_run.unit_of(job, name)}",
@@ -122,11 +122,11 @@ def run_unit(params: Mapping[str, Any], check_mode: bool, _warn: Callable[[str],
         pause_after=params["pause_after"],
         under_way=params["under_way"],
     )
-    return Outcome(True, values)
+    return glue.Outcome(True, values)
 
 
 def main() -> None:
-    run(SPEC, run_unit)
+    glue.run(SPEC, run_unit)
 
 
 if __name__ == "__main__":

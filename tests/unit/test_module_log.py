@@ -23,6 +23,7 @@ STATE = {"tables": {"bank.account": {"after": [CANARY], "differences": [{"key": 
 MEMBERS = [{"name": "db1", "host": "10.0.0.11"}, {"name": "db2", "host": "10.0.0.12"}]
 NEEDED: dict[str, dict[str, Any]] = {
     "mysql_backup": {"members": MEMBERS, "directory": "/srv/backup"},
+    "mysql_backup_unit": {"job": "backup", "name": "clone", "directory": "/srv/backup"},
     "mysql_clone": {"members": MEMBERS, "recipient": "db2"},
     "mysql_consistency": {"members": MEMBERS},
     "mysql_donor": {

@@ -349,6 +349,7 @@ class _Run:
             except HaError as error:
                 self._tried = error.code not in _HOST_ERRORS and not is_host_error(error)
                 raise
+            del job  # with its manifest, which may be large
             self._reached = GtidSet.parse(self._restored["gtid_executed"])
             self._phases.update(self._restored["phases"])
             self._since = time.monotonic()

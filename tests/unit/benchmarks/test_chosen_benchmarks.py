@@ -14,7 +14,7 @@ def test_named_benchmark_gets_the_requested_runs() -> None:
 
 def test_slow_benchmarks_are_shortened_or_skipped_unless_named() -> None:
     found = chosen([], 20)
-    by_name = {"group_replication", "full_load", "migration"}
+    by_name = {"group_replication", "full_load", "migration", "large_database"}
     assert not by_name & set(found)
     assert (found["manager_failover"], found["emergency_failover"], found["manager_clusters"]) == (3, 20, 1)
     assert set(found) | by_name == set(BENCHMARKS)
