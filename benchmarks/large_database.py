@@ -157,7 +157,7 @@ def packing(part: _Part) -> Iterator[Result]:
         server.stop()
         with Watch() as watch:
             runs = [
-                large_files.packing_seconds(_RELEASES, server.data / "shop" / "orders.ibd") for _ in range(_PACKINGS)
+                large_files.packing_seconds(_RELEASES, server.data / "shop" / "orders.ibd") for _run in range(_PACKINGS)
             ]
     for job in ("pack", "unpack"):
         phases = {name: Series("s", tuple(each[name] for each in runs)) for name in runs[0] if name.startswith(job)}

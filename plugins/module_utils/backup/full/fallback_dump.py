@@ -13,6 +13,7 @@ from typing import Any, Callable
 
 from ...errors import HaError
 from ...rows import literals
+from ...server.deadline import StallTimeout
 from ...server.session import Session, identifier
 from . import table_checksums
 from .dump_definitions import HEAD
@@ -25,11 +26,10 @@ ROWS = 1_000_000
 """Approximate number of rows per file."""
 _STATEMENT_SIZE = 1 << 20
 """Approximate size of a statement in bytes."""
-_CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`, s.COLUMN_NAME AS name
-    FROM information_schema.STATISTICS s JOIN information_schema.COLUMNS c USING (TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME)
-    WHERE s.SEQ_IN_INDEX = 1 AND c.DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')
-    AND (s.INDEX_NAME = 'PRIMARY' OR (s.TABLE_SCHEMA, s.TABLE_NAME) NOT IN (SELECT TABLE_SCHEMA, TABLE_NAME
-        FROM information_schema.TABLE_CONSTRAINTS WHERE CONSTRAINT_TYPE = 'PRIMARY KEY'))"""
+_COLUMN = "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME"
+_FIRST_INDEX_COLUMNS = f"{_COLUMN}, INDEX_NAME FROM information_schema.STATISTICS WHERE SEQ_IN_INDEX = 1"
+_INDEXED_INTEGERS = f"""{_COLUMN} FROM information_schema.COLUMNS
+    WHERE COLUMN_KEY <> '' AND DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')"""
 
 
 def lost_columns(release: Release) -> str:
@@ -37,11 +37,20 @@ def lost_columns(release: Release) -> str:
     return COLUMNS_LOST_BY_MYDUMPER + (" OR LOCATE('DEFAULT_GENERATED', EXTRA)" if release.omits_defaults else "")
 
 
+def _chunk_keys(session: Session, within: float) -> set[tuple[str, ...]]:
+    """Return the integer columns by which mydumper may split a table. A join on the server takes quadratic time."""
+    indexes, integers = (
+        [tuple(map(str, row.values())) for row in session.query(sql, within=StallTimeout(within))]
+        for sql in (_FIRST_INDEX_COLUMNS, _INDEXED_INTEGERS)
+    )
+    keyed = {each[:2] for each in indexes if each[3] == "PRIMARY"}
+    return {each[:3] for each in indexes if each[3] == "PRIMARY" or each[:2] not in keyed}.intersection(integers)
+
+
 def tables_with_overflowing_keys(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:
     """Return the tables whose largest key is negative or needs 64 bits: mydumper's unsigned counter overflows."""
     base_tables, found = set(table_checksums.table_names(session, within=within)), set()
-    for row in session.query(_CHUNK_KEYS, within=table_within):
-        schema, table, key = (str(row[part]) for part in ("schema", "table", "name"))
+    for schema, table, key in _chunk_keys(session, within):
         if (schema, table) in base_tables:
             sql = f"SELECT MAX({identifier(key)}) AS largest FROM {identifier(schema)}.{identifier(table)}"
             if not 0 <= int(session.one(sql, within=table_within)["largest"] or 0) < 1 << 63:

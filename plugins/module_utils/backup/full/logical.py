@@ -84,6 +84,7 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
     try:
         with _sessions(job) as sessions, backup_lock(sessions[0], within=within) as lock:
             _backup_lock_session, locker, readers = sessions
+            job.report_progress("checking the columns and keys of the tables")
             steps.prepare(locker)
             job.report_progress("blocking commits briefly to open a consistent snapshot")
             snapshot = open_together(locker, readers, program, job.login.user, within=within)
