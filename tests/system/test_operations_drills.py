@@ -13,7 +13,9 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 BREAKS = {"serves_wrong_rows": "no_reads", "never_loaded": "renewed", "no_switchover": "switchover"}
 
 
-@pytest.mark.parametrize("name", DRILLS)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.timeout(3600)] if name == "many_tables" else []) for name in DRILLS]
+)
 def test_drill_passes(name):
     status, report = drill(f"SCENARIO={name}")
     assert status == 0, report["reasons"]

@@ -19,9 +19,11 @@ _WORK_DONE = """SELECT SUM(VARIABLE_VALUE) AS work FROM performance_schema.statu
 
 
 class Observer(Protocol):
-    def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Mapping[str, Any]: ...
+    def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Mapping[str, Any]:
+        """See ``Session.one``."""
 
-    def close(self) -> None: ...
+    def close(self) -> None:
+        """Close the connection."""
 
 
 @contextlib.contextmanager

@@ -8,7 +8,12 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import physical, table_checksums, table_scan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import (
+    fallback_dump,
+    physical,
+    table_checksums,
+    table_scan,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.backup_job import Timeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import layout_reader
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import StallTimeout
@@ -104,3 +109,12 @@ def test_known_layout_is_never_taken_for_another(server, connect, monkeypatch):
         server.sql("DROP TABLE twins.t")
         assert layout_reader.read_layout(cached, ("twins", "t"), within=10) is None
     assert len(layout_reader._caches[cached].layouts) >= 5
+
+
+def test_only_a_chunk_key_can_overflow(server, connect):
+    shapes = {"secondary": "k INT PRIMARY KEY, v INT, KEY (v)", "indexed": "k INT, v INT, UNIQUE (v, k)"}
+    server.sql("CREATE DATABASE signed")
+    for name, columns in shapes.items():
+        server.sql(f"CREATE TABLE signed.`{name}` ({columns})", f"INSERT INTO signed.`{name}` VALUES (1, -1)")
+    found = fallback_dump.tables_with_overflowing_keys(connect(), within=10, table_within=10)
+    assert found == {("big", "gap"), ("signed", "indexed")}

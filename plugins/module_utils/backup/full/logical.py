@@ -42,6 +42,7 @@ _MAX_PAUSE = 5.0
 _HANG_TIMEOUT = 60.0
 """Seconds without a query after which the tool counts as hung."""
 _CHUNK = 1 << 20
+_LISTING_SHARE = 0.05
 _SHOWN = 5
 """Maximum number of tables named in a message."""
 _MISREAD_PARTITIONS = (
@@ -132,8 +133,9 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Snap
 
 
 def _progress_line(job: BackupJob, tool: str, written: int, seconds: float) -> str:
+    line = f"{tool} has written {format_size(written)}, {format_size(written / seconds)}/s"
     estimate = format_progress(written, job.data, seconds)
-    return f"{tool} has written {format_size(written)}, {format_size(written / seconds)}/s{estimate}"
+    return f"{line}{estimate} if it reaches {format_size(job.data)}" if estimate else line
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:
@@ -278,6 +280,20 @@ def pause(seconds: float) -> None:
 _SYSTEM = f"^(?!({'|'.join(SYSTEM)})\\.)"
 
 
+class _DumpSize:
+    """The size of a growing dump. The more files it has, the less often they are listed."""
+
+    def __init__(self, directory: str) -> None:
+        self._directory, self._size, self._valid_until = directory, 0, 0.0
+
+    def read(self) -> int:
+        began = time.monotonic()
+        if began >= self._valid_until:
+            self._size = sum(each.stat().st_size for each in os.scandir(self._directory) if each.name.endswith(".sql"))
+            self._valid_until = began + (time.monotonic() - began) / _LISTING_SHARE
+        return self._size
+
+
 def mydumper(job: BackupJob) -> BackupResult:
     """Take a backup with mydumper: a directory written by several threads, restorable table by table.
 
@@ -305,8 +321,10 @@ def mydumper(job: BackupJob) -> BackupResult:
     program = ToolProcess(job, arguments, threads, begun=release.begun, groups=release.options)
     within, started = job.timeouts.statement, time.monotonic()
     fallback_tables: set[tuple[str, str]] = set()
+    bytes_written = _DumpSize(dump).read
 
     def prepare(session: Session) -> None:
+        nonlocal started
         _check_schema_names(table_checksums.schemas(session, within=within))
         _check_partitions(session, within)
         os.mkdir(dump, 0o700)
@@ -319,9 +337,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         fallback_tables.update(name for name in names if not release.keeps_name(*name))
         omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in fallback_tables))
         program.add(f"--omit-from-file={omitted}", *release.arguments_for(get_dialect(session, within=within).version))
-
-    def bytes_written() -> int:
-        return sum(entry.stat().st_size for entry in os.scandir(dump) if entry.name.endswith(".sql"))
+        started = time.monotonic()
 
     def ahead() -> float:
         """Return the seconds by which the dump is ahead of the bandwidth limit."""
