@@ -17,3 +17,5 @@ bugfixes:
   - Page-compressed tables stay sparse when a new backup is restored.
   - The time of a consistency check grew with the square of the number of tables, and it could not resume within a busy table.
   - An off-site transfer fails within two minutes when the remote goes down, instead of retrying silently.
+  - With thousands of tables, a mydumper backup blocked DDL for minutes before it began.
+  - The playbook ``backup`` could end before the restarted manager responded.

@@ -16,6 +16,8 @@ _COUNT = f"SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA LIK
 
 
 def tenants(stage: Stage) -> None:
+    stage.playbooks.run("backup")
+    stage.whole()
     primary, replicas = stage.roles()
     with many_tables.dropped_afterwards(stage.cluster, TABLES):
         log_progress(f"importing {TABLES} tables into {primary}")
@@ -26,7 +28,6 @@ def tenants(stage: Stage) -> None:
                 "cloned", f"{TABLES} tables", lambda: {int(stage.sql(n, _COUNT)) for n in replicas} == {TABLES}
             )
             stage.playbooks.run("site")
-            stage.playbooks.run("backup")
             stage.fail_over()
             _back_up(stage)
             done = stage.playbooks.run("consistency")

@@ -34,3 +34,14 @@
       ansible.builtin.include_tasks: restart.yml
       vars:
         __manager_starts: false
+
+    - name: Backup host | Wait until the manager responds again
+      ansible.builtin.uri:
+        url: http://localhost/health
+        unix_socket: "{{ __manager_socket }}"
+        status_code: [200, 503]
+      register: __manager_back
+      until: __manager_back is succeeded
+      retries: "{{ manager_start_timeout | int }}"
+      delay: 1
+      when: not ansible_check_mode and __manager_said.status | default(-1) != -1
