@@ -126,6 +126,11 @@ class Checkpoint:
             return None
         return state if self._inline_state or 0 <= now - state.saved_at <= oldest else None
 
+    def position(self) -> Optional[tuple[str, int, Optional[TablePosition]]]:
+        """Return how far the stored run has come; None if there is none."""
+        state = state_from(state_file.read(self._path))
+        return (state.question, len(state.done), state.place) if state else None
+
     def for_next_invocation(self, state: State) -> Mapping[str, Any]:
         """Return its ``inline_state``. Thousands of results would take Ansible longer to pass on than to compute."""
         return dict(_IN_FILE) if self._path and len(state.done) > _INLINE_RESULTS else state.as_json()

@@ -358,6 +358,9 @@ class _Run:
         :param release_tables: releases the metadata locks after each chunk.
         """
         stopped = {**stopped, **self._list(names, session)}
+        if self._request.backup and self._limits.within:
+            # A new copy must open every table to list it.
+            self._until = self._clock() + self._limits.within
         active = [name for name in names if name not in stopped]
         pace = Throttle(
             [self._primary_name, *active],

@@ -441,7 +441,9 @@ class _Run:
         request = self._request
         has_budget = bool(request.limits.within) and not request.backup
         modes = (findings.WHOLE, findings.BUSINESS) if request.assertions else (findings.WHOLE,)
-        return comparison.run(
+        checkpoint = Checkpoint(_state_directory(request) if has_budget else "", request.cluster)
+        earlier = checkpoint.position()
+        found = comparison.run(
             comparison.Request(
                 request.cluster,
                 (source, Member(COPY, "localhost", 0)),
@@ -459,6 +461,14 @@ class _Run:
             ),
             log=lambda line: self._on_progress(f"comparing rows: {line}"),
         )
+        if earlier and not found["finished"] and not _differs(found) and checkpoint.position() == earlier:
+            raise HaError(
+                "deadline_exceeded",
+                f"the comparison made no progress within its time budget of {request.limits.within:g} s",
+                next_step="Raise within in backup_verification_limits, or the thresholds of its throttle, and run the"
+                " playbook backup. A table without a key must fit into one budget.",
+            )
+        return found
 
     def _tear_down(self) -> None:
         self._since = time.monotonic()

@@ -164,7 +164,8 @@ def test_view_skipped_by_mydumper_is_reported(tmp_path: Path, monkeypatch: pytes
 )
 def test_key_that_overflows_mydumper_uses_fallback_dump(largest: Any, ours: bool) -> None:
     session = mock.Mock()
-    session.query.return_value = [{"schema": "app", "table": "t", "name": "id"}]
+    key = {"schema": "app", "table": "t", "name": "id"}
+    session.query.side_effect = [[key], [{**key, "index": "PRIMARY"}], [key]]
     session.one.return_value = {"largest": largest}
     assert fallback_dump.tables_with_overflowing_keys(session, within=1, table_within=1) == (
         {("app", "t")} if ours else set()

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import time
 from unittest import mock
@@ -10,6 +11,11 @@ from unittest import mock
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import jobs
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.checkpoint import (
+    Checkpoint,
+    State,
+    TablePosition,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.catch_up import wait_until_close
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
@@ -66,3 +72,21 @@ def test_copy_catches_up_as_long_as_its_lag_shrinks():
     assert wait(9000, 4000, 5000, 900, 60, 2) == 6
     with pytest.raises(HaError, match="more slowly than the cluster writes"):
         wait(60, 70, 80, 90)
+
+
+def test_night_without_progress_is_a_failure(tmp_path, monkeypatch):
+    request = run.Request("/r", "ledger", str(tmp_path / "copy"), (), Login("a"), Login("b"), 1)
+    request, rows = dataclasses.replace(request, limits=run.comparison.Limits(within=60)), [1000, 2000, 2000]
+    (tmp_path / "copy.state").mkdir()
+
+    def compare(asked, log):
+        place = TablePosition("t", "layout", [run.COPY], [], rows.pop(0))
+        Checkpoint(asked.state_directory, asked.cluster).save(State("question", 0.0, place=place))
+        return {"finished": False, "verdict": "skipped"}
+
+    monkeypatch.setattr(run.comparison, "run", compare)
+    monkeypatch.setattr(run, "RestoredCopy", mock.Mock())
+    attempt = run._Run(request, full(1, "clone"), mock.Mock())
+    assert [attempt._compare(mock.Mock())["finished"] for _night in range(2)] == [False, False]
+    with pytest.raises(HaError, match="no progress within its time budget of 60 s"):
+        attempt._compare(mock.Mock())
