@@ -19,3 +19,4 @@ bugfixes:
   - An off-site transfer fails within two minutes when the remote goes down, instead of retrying silently.
   - With thousands of tables, a mydumper backup blocked DDL for minutes before it began.
   - The playbook ``backup`` could end before the restarted manager responded.
+  - After retention, the time from the start of a timeline to its first backup was refused even if that backup had the same data.

@@ -338,6 +338,10 @@ class ArchivedBinlog:
                 and not files[first].lost
             ):
                 taken = min(taken, files[first].last)
+            # A timeline began with exactly this state, and retention has removed the file of its last commit.
+            taken = min(
+                [taken, *(file.last for file in files[:first] if file.boundary and file.last and file.after == held)]
+            )
         # Up to this time, nothing was committed that the backup lacks.
         same = next((file for file in reversed(files[:first]) if file.before <= held <= file.after), None)
         span = TimeRange(taken, max(taken, same.last if same is not None else 0.0))

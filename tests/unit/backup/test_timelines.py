@@ -289,7 +289,9 @@ def rebuild_at_random(cluster, choose):
     return complete
 
 
-@pytest.mark.parametrize("seed", [*range(12), *(pytest.param(seed, marks=pytest.mark.long) for seed in range(12, 60))])
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=() if seed < 12 or seed == 51 else pytest.mark.long) for seed in range(60)]
+)
 def test_every_past_state_is_restored_exactly_or_has_expired(seed):
     choose, cluster = random.Random(seed), Cluster()
     is_complete = {}
