@@ -115,7 +115,7 @@ def test_backup_and_table_recovery_examples(runner):
     runner.sql(db1, "CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1), (2), (3)")
     key = "/etc/lossless-mysql-ha/backup.key"
     runner.shell(BACKUP, f"umask 077; [ -e {key} ] || openssl rand -base64 32 >{key}")
-    runner.run(play(BACKUP, "backup_key"), play(CONTROL, "backup"))
+    runner.run(play(BACKUP, "backup_unit"), play(BACKUP, "backup_key"), play(CONTROL, "backup"))
     # The other examples have no key.
     clone.start()
     clone.finish()

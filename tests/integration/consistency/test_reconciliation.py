@@ -417,7 +417,7 @@ def test_snapshot_does_not_block_ddl(pair: CheckedPair) -> None:
     altered: list[str] = []
 
     def log(line: str) -> None:
-        if line.endswith("run.types") and not altered:
+        if "run.types" in line.split() and not altered:
             for table in ("account", "types"):
                 altered.append(table)
                 pair.primary.sql("SET SESSION lock_wait_timeout = 2", f"ALTER TABLE run.{table} ADD COLUMN more INT")
@@ -446,7 +446,7 @@ def test_tables_replaced_during_snapshot_get_no_row_verdict(pair: CheckedPair) -
     done: list[str] = []
 
     def log(line: str) -> None:
-        if line.endswith("run.account") and not done:
+        if "run.account" in line.split() and not done:
             done.append(line)
             pair.primary.sql(
                 "RENAME TABLE run.exchanged TO run.old, run.shadow TO run.exchanged",
