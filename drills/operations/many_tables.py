@@ -48,4 +48,5 @@ def _back_up(stage: Stage) -> None:
     stage.expect("verified", said, lambda: report.get("verdict") == "pass" and report["tables_compared"] >= TABLES)
     stage.expect("catalogue", f"{len(seen)} different answers", lambda: not any("timed out" in each for each in seen))
     texts = ("Backup, running", "Verification, running", " left")
-    stage.expect("progress", "mysql-ha backups", lambda: all(text in " ".join(seen) for text in texts))
+    missing = [text for text in texts if text not in " ".join(seen)]
+    stage.expect("progress", f"mysql-ha backups; never shown: {missing or 'nothing'}", lambda: not missing)
