@@ -9,36 +9,15 @@ LAB_STATE_DIR ?= build/lab$(if $(LAB_NAME),-$(LAB_NAME))
 export LAB_STATE_DIR
 yes = $(filter yes Yes YES,$(1))
 
-# These need routed zones and HAProxy, and run in a separate lab next to the main one (lab/README.md).
-ROUTED_DRILLS := routed_crash routed_partition routed_shutdown balancer read_replicas
-# These share another separate lab, which is converted to the layout that each needs.
-DISTANCE_DRILLS := zone_lost city_lost city_partitioned two_cities
-ifneq ($(filter $(DISTANCE_DRILLS),$(SCENARIO))$(filter bench-distance,$(MAKECMDGOALS)),)
-override LAB_LAYOUT := $(or $(filter two_cities,$(SCENARIO)),$(if $(filter zone_lost,$(SCENARIO)),three_zones,three_cities))
+# Routed zones and named layouts have separate labs next to the main one (lab/README.md).
+ifneq ($(filter bench-distance,$(MAKECMDGOALS)),)
+override LAB_LAYOUT := three_cities
 endif
 ifneq ($(LAB_LAYOUT),)
 export LAB_LAYOUT
 LAB_COMPANION := distance
-endif
-ifeq ($(SCENARIO),read_replicas)
-export LAB_DB_HOSTS ?= 5
-endif
-ifneq ($(filter $(ROUTED_DRILLS),$(SCENARIO)),)
-ifeq ($(and $(call yes,$(LAB_ROUTED)),$(LAB_NAME)),)
-LAB_COMPANION := $(or $(LAB_COMPANION),$(if $(filter read_replicas,$(SCENARIO)),replicas,routed))
-endif
 else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
 LAB_COMPANION := $(or $(LAB_COMPANION),routed)
-endif
-# This one needs journaled disks, and starts its lab and deploys its cluster itself.
-ifeq ($(SCENARIO),power_loss)
-LAB_COMPANION := power
-endif
-# This one recreates its lab of bare hosts, and upgrades it.
-ifeq ($(SCENARIO),journey)
-LAB_COMPANION := production
-export LAB_MYSQLD ?= 8.0
-export LAB_NEXT_MYSQLD ?= 8.4
 endif
 export LAB_COMPANION
 # The benchmarks measure HAProxy as well as the VIP.
@@ -55,20 +34,12 @@ export PYTHONPATH := $(CURDIR)
 unexport PYTHONDONTWRITEBYTECODE
 export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 
-# These convert the lab to an InnoDB Cluster and do not convert it back.
-GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members cluster_overload cluster_month multi_primary_conflict router_restart
-WITNESS_DRILLS := witness_only_has_it witness_lost witness_disk_full witness_torn
-# Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation rebuild certificates rolling_restart ordinary_habits many_tables proof_withdrawn upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery drop_schema point_in_time total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in alerts migrate_to_cluster zone_lost city_lost city_partitioned two_cities power_loss journey $(GROUP_DRILLS) $(ROUTED_DRILLS) $(WITNESS_DRILLS)
-# These need a manager, as the playbook drills do.
-MANAGED_DRILLS := ordinary_month power_cut second_crash forgetful_replica overload_crash crash_during_operation rebuild certificates rolling_restart ordinary_habits many_tables proof_withdrawn upgrade total_loss total_loss_offsite rollback staging_copy major_upgrade encrypted_tables migrate_in $(ROUTED_DRILLS) $(WITNESS_DRILLS)
-# Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
-PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
-MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
-
 VENV := build/venv/bin
-DRILL_ARGS = $(if $(SEED),--seed $(SEED)) $(if $(DRIVER),--driver $(DRIVER))
-MATRIX_ARGS = $(if $(LOAD),--load $(LOAD)) $(if $(MEGABYTES),--megabytes $(MEGABYTES)) $(DRILL_ARGS)
+option = $(if $($(1)),--$(2) $($(1)))
+DRILL = $(strip $(VENV)/python -m drills --prepare $(if $(GATE),--gate) $(call option,MUTANT,mutant) \
+  $(call option,SEED,seed) $(call option,RUN_SEED,run-seed) $(call option,ROUND_SEED,round-seed) \
+  $(call option,DRIVER,driver) $(call option,LOAD,load) $(call option,MINUTES,minutes) $(call option,ROUNDS,rounds) \
+  $(call option,REPEAT,repeat) $(call option,COMMITS,commits) $(call option,MEGABYTES,megabytes) $(call option,DELAY,delay))
 LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
 # Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
@@ -110,32 +81,24 @@ lab-logs: venv ## print the journals of mysqld and the collection's services on 
 	@$(LAB) logs
 
 .PHONY: demo
-demo: lab-up ## deploy a cluster with a manager, crash the primary under load, fail over automatically, print the verdict
-	$(PLAYBOOK) lossless.mysql_ha.site -e mysql_ha_manager_hosts=mysql_control
-	$(PLAYBOOK) lossless.mysql_ha.failover_drill -e drill_scenario=primary_crash
-	@$(LAB) verdict
+demo: venv ## deploy a cluster with a manager, crash the primary under load, fail over automatically, print the verdict
+	@$(VENV)/python -m drills.demo
 
 .PHONY: drill
-drill: $(if $(filter power_loss journey,$(SCENARIO)),venv,$(if $(filter innodb_cluster,$(firstword $(CASE))),lab-up,$(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(DISTANCE_DRILLS),$(SCENARIO)),deployed,lab-up)))) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, city_lost, or a fault matrix scenario
-ifneq ($(MATRIX_DRILL),)
-	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
-else
-	$(if $(filter $(OWN_DRILLS),$(SCENARIO)),$(VENV)/python -m drills $(SCENARIO) $(if $(ROUNDS),--rounds $(ROUNDS)) \
-	  $(if $(SEED),--seed $(SEED)) $(if $(ROUND_SEED),--round-seed $(ROUND_SEED)) $(if $(MUTANT),--mutant $(MUTANT)) \
-	  $(if $(COMMITS),--commits $(COMMITS)) $(if $(DELAY),--delay $(DELAY)) $(if $(MINUTES),--minutes $(MINUTES)) $(CASE),\
-	  $(PLAYBOOK) lossless.mysql_ha.failover_drill -e drill_scenario=$(or $(SCENARIO),primary_crash))
-	@$(LAB) verdict
-endif
+drill: venv ## run one drill on the lab that it needs: SCENARIO=primary_crash, CASE=, MUTANT=
+	$(DRILL) $(or $(SCENARIO),primary_crash) $(CASE)
+
+.PHONY: drill-list
+drill-list: venv ## list all drills; with SCENARIO=, its cases, mutants and options
+	@$(VENV)/python -m drills list $(SCENARIO)
 
 .PHONY: drills
-drills: deployed ## run the fault matrix: GATE=1, LOAD=insert, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
-	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(GATE),--gate) $(if $(REPEAT),--repeat $(REPEAT)) \
-	  $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
+drills: venv ## run the fault matrix: GATE=1, LOAD=insert, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
+	$(DRILL) matrix $(SCENARIO)
 
 .PHONY: soak
-soak: deployed ## inject random faults: MINUTES=30, SEED=, ROUND_SEED=, DRIVER=
-	$(VENV)/python -m drills soak $(if $(MINUTES),--minutes $(MINUTES)) $(if $(ROUND_SEED),--round-seed $(ROUND_SEED)) \
-	  $(DRILL_ARGS)
+soak: venv ## inject random faults: MINUTES=30, SEED=, ROUND_SEED=, DRIVER=
+	$(DRILL) soak
 
 .PHONY: drills-ansible
 drills-ansible: lab-up ## run every drill of the failover_drill playbook, including one that must fail

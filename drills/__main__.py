@@ -3,237 +3,133 @@
 from __future__ import annotations
 
 import argparse
+import difflib
+import os
 import random
 import signal
+import subprocess
 import sys
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-
-from drills import alerts, forgetful, matrix, routed, soak
-from drills.backup import run as backup
-from drills.balancer import run as balancer
-from drills.balancer.cases import CASES as BALANCER_CASES
-from drills.balancer.cases import MUTANTS as BALANCER_MUTANTS
-from drills.comeback import run as comeback
-from drills.comeback.rewind import COMMITS
-from drills.disaster import run as disaster
-from drills.distance import mutants as distance_mutants
-from drills.distance import run as distance
-from drills.errors import DrillError
-from drills.group import month
-from drills.group import run as group
-from drills.large import MEGABYTES
-from drills.lifecycle import journey
-from drills.lifecycle import run as lifecycle
-from drills.operations import run as operations
-from drills.overload import run as overload
-from drills.power import mutants as power_mutants
-from drills.power import run as power
-from drills.read_replicas import run as read_replicas
-from drills.reconcile import run as reconcile
-from drills.reconcile.cases import CASES, Options
-from drills.reconcile.mutants import MUTANTS
-from drills.scenarios import BY_NAME, GATE, SCENARIOS
+from drills.core.drill import Drill, Options
+from drills.errors import RUN_ERRORS
+from drills.paths import REPORTS
+from drills.registry import DRILLS, MATRIX, SOAK
+from drills.scenarios import BY_NAME, SCENARIOS
 from drills.steps import MANAGER, PROCEDURE
-from drills.two_phase import mutants
-from drills.two_phase import run as two_phase
-from drills.unattended import run as unattended
-from drills.withdrawal import run as withdrawal
-from drills.withdrawal.incident import CASES as WITHDRAWAL_CASES
-from drills.witness import run as witness
-from harness.cluster import Cluster
-from harness.errors import HarnessError
-from harness.hosts import Hosts
 from harness.progress import log_progress
 from harness.sysbench import WORKLOADS
-from lab.errors import LabError
+from lab import verdict
+from lab.config import CHECKOUT
+
+
+def count(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
 
 
 def parser() -> argparse.ArgumentParser:
-    top = argparse.ArgumentParser(prog="python -m drills", description="Inject faults and verify the outcome.")
-    commands = top.add_subparsers(dest="command", required=True, metavar="COMMAND")
-
-    def add(
-        name: str,
-        description: str,
-        cases: Collection[str] = (),
-        mutant_names: Collection[str] | None = None,
-        *,
-        seed: bool = False,
-        default_cases: str = "all",
-    ) -> argparse.ArgumentParser:
-        command = commands.add_parser(name, help=description)
-        if cases:
-            default = f"default: {default_cases} of {', '.join(cases)}"
-            command.add_argument("cases", nargs="*", metavar="CASE", help=default)
-            command.set_defaults(known_cases=cases)
-        if mutant_names is not None:
-            must_fail = "inject a defect: the drill must fail"
-            command.add_argument("--mutant", choices=list(mutant_names), default="", help=must_fail)
-        if seed:
-            command.add_argument("--seed", type=int, help="default: random, printed")
-        return command
-
-    matrix_parser = add("matrix", "run the scenarios of the fault matrix", seed=True)
-    matrix_parser.add_argument("names", nargs="*", metavar="SCENARIO", help="scenarios to run (default: all)")
-    matrix_parser.add_argument("--gate", action="store_true", help=f"run only the {len(GATE)} release gate scenarios")
-    matrix_parser.add_argument("--load", choices=WORKLOADS, default="", help="add full load from sysbench")
-    matrix_parser.add_argument("--run-seed", type=int, help="replay one run of one scenario")
-    _add_count(matrix_parser, "--repeat", 1, "runs per scenario")
-    _add_count(matrix_parser, "--megabytes", MEGABYTES, "size of a large transaction")
-    soak_parser = add("soak", "inject random faults until the time limit or the first violation", seed=True)
-    soak_parser.add_argument("--minutes", type=float, default=30.0, help="default 30")
-    soak_parser.add_argument("--round-seed", type=int, help="replay one round")
-    for command in (matrix_parser, soak_parser):
-        command.add_argument(
-            "--driver", choices=("", MANAGER, PROCEDURE), default="", help="default: manager if it runs"
-        )
-    command = add(
-        "two_phase_commit", "kill -9 mysqld, then compare its rows with a binlog replay", (), mutants.NAMES, seed=True
+    top = argparse.ArgumentParser(
+        "python -m drills",
+        description="Inject faults and verify the outcome.",
+        allow_abbrev=False,
+        argument_default=argparse.SUPPRESS,
     )
-    command.add_argument("--round-seed", type=int, help="replay one round, on a new server")
-    _add_count(command, "--rounds", two_phase.ROUNDS, "rounds")
-    for name, drill in comeback.DRILLS.items():
-        command = add(name, drill.description.partition(":")[0], drill.cases, drill.mutants)
-        _add_count(command, "--commits", COMMITS, "waiting commits in the case 'thousands'")
-    command = add(
-        reconcile.NAME, "plant differences under load and verify that the consistency check finds them", CASES, MUTANTS
-    )
-    command.add_argument(
-        "--minutes", type=float, default=Options.minutes, help="duration of the case 'delayed' (default 60)"
-    )
-    _add_count(command, "--delay", Options.delay, "replication delay of the case 'delayed', in seconds")
-    _add_count(command, "--rounds", Options.rounds, "rounds of the case 'clean'")
-    for name, backup_drill in backup.DRILLS.items():
-        command = add(name, backup_drill.description, backup_drill.cases, backup_drill.mutants, seed=True)
-        _add_count(command, "--rounds", backup.CUTS, "connection interruptions")
-    for name, (description, rounds) in disaster.DRILLS.items():
-        add(name, description, rounds, disaster.mutants_of(name), seed=True, default_cases="first")
-    for name, (description, rounds) in lifecycle.DRILLS.items():
-        add(name, description, rounds, seed=True, default_cases="first")
-    add(journey.NAME, journey.DESCRIPTION)
-    for name, (description, events) in unattended.DRILLS.items():
-        if name in unattended.ALONE:
-            add(name, events[name].description)
-        else:
-            add(name, description, events)
-    for name, (description, cases) in group.DRILLS.items():
-        add(name, description, cases, group.MUTANTS.get(name, ()))
-    add(forgetful.NAME, forgetful.DESCRIPTION, forgetful.CASES, forgetful.MUTANTS)
-    for name, (description, overload_cases) in overload.DRILLS.items():
-        add(name, description, overload_cases, overload.mutants_of(name))
-    for name, operation in operations.DRILLS.items():
-        add(name, operation.description, operation.cases, operation.mutants)
-    add(month.NAME, month.DESCRIPTION, month.EVENTS, month.MUTANTS)
-    for name, broken in routed.DRILLS.items():
-        add(name, BY_NAME[name].description, (), broken, seed=True)
-    for name, distance_drill in distance.DRILLS.items():
-        add(name, distance_drill.description, distance_drill.cases, distance_mutants.of(name))
-    add(read_replicas.NAME, read_replicas.DESCRIPTION, (), read_replicas.MUTANTS)
-    for name, witness_drill in witness.DRILLS.items():
-        command = add(name, witness_drill.description, witness_drill.layouts, witness_drill.mutants, seed=True)
-        _add_count(command, "--rounds", witness.CUTS, "power cuts in witness_torn")
-    add(withdrawal.NAME, withdrawal.DESCRIPTION, WITHDRAWAL_CASES, withdrawal.MUTANTS)
-    command = add(power.NAME, power.DESCRIPTION, power.CASES, power_mutants.MUTANTS, seed=True, default_cases="first")
-    _add_count(command, "--rounds", power.ROUNDS, "rounds")
-    add(balancer.NAME, balancer.DESCRIPTION, BALANCER_CASES, BALANCER_MUTANTS)
-    add(alerts.NAME, alerts.DESCRIPTION)
-    add("list", "list the scenarios of the fault matrix")
+    top.add_argument("name", metavar="DRILL", help="'list' shows all; 'list DRILL' its cases, mutants and options")
+    top.add_argument("cases", nargs="*", metavar="CASE", default=[])
+    top.add_argument("--prepare", action="store_true", help="select, start and deploy the drill's lab, as make does")
+    top.add_argument("--mutant", help="inject a defect: the drill must fail")
+    top.add_argument("--seed", type=int, help="default: random, printed")
+    top.add_argument("--run-seed", type=int, help="replay one run of one matrix scenario")
+    top.add_argument("--round-seed", type=int, help="replay one round")
+    top.add_argument("--gate", action="store_true", help="run only the matrix scenarios of the release gate")
+    top.add_argument("--driver", choices=("", MANAGER, PROCEDURE), help="default: manager if it runs")
+    top.add_argument("--load", choices=WORKLOADS, help="add full load from sysbench")
+    top.add_argument("--minutes", type=float, help="duration")
+    top.add_argument("--rounds", type=count, help="rounds, power cuts or connection interruptions")
+    top.add_argument("--repeat", type=count, help="runs of each matrix scenario")
+    top.add_argument("--commits", type=count, help="waiting commits in the case 'thousands'")
+    top.add_argument("--megabytes", type=count, help="size of a large transaction")
+    top.add_argument("--delay", type=count, help="replication delay in seconds")
     return top
 
 
-def _add_count(command: argparse.ArgumentParser, option: str, default: int, meaning: str) -> None:
-    def count(text: str) -> int:
-        if int(text) < 1:
-            command.error(f"{option} must be at least 1")
-        return int(text)
+def _require(kind: str, names: Sequence[str], known: Collection[str], drill: str = "") -> None:
+    for name in names:
+        if name not in known:
+            hint = "".join(f" Did you mean {each}?" for each in difflib.get_close_matches(name, known, 1))
+            sys.stderr.write(f"Unknown {kind} {name}.{hint} See: make drill-list{drill and f' SCENARIO={drill}'}\n")
+            raise SystemExit(2)
 
-    command.add_argument(option, type=count, default=default, metavar="N", help=f"{meaning} (default {default})")
+
+def select(arguments: argparse.Namespace) -> tuple[Drill, Options]:
+    """Validate the command line. A name that only the fault matrix has selects that scenario."""
+    given = {name: value for name, value in vars(arguments).items() if name != "prepare"}
+    name, cases, mutant = given.pop("name"), given.pop("cases"), given.pop("mutant", "")
+    _require("drill", [name], [*DRILLS, *BY_NAME])
+    drill, cases = (DRILLS[name], cases) if name in DRILLS else (DRILLS[MATRIX], [name, *cases])
+    _require("case", cases, drill.cases, drill.name)
+    _require("mutant", mutant.split(), drill.mutants, drill.name)
+    for option in sorted(given.keys() - drill.options.keys()):
+        log_progress(f"{name} ignores {option.upper()}")
+    if drill.name == MATRIX:
+        if "run_seed" in given and len(cases) != 1:
+            parser().error("--run-seed requires exactly one scenario name")
+        layouts = {DRILLS[each].layout for each in cases if each in DRILLS} - {drill.layout}
+        drill = replace(drill, layout=min(layouts, default=drill.layout))
+    defaults = {option: value for option, value in drill.options.items() if value is not None}
+    values = {"seed": random.SystemRandom().randrange(1 << 32), **defaults, **given}
+    return drill, Options(drill.name, cases=cases, mutant=mutant, **values)
 
 
-def main(arguments: Sequence[str] | None = None) -> int:
-    top = parser()
-    options = top.parse_args(arguments)
-    if options.command == "list":
-        for scenario in SCENARIOS:
-            print(
-                f"{scenario.number:3} {scenario.name:34} {'gate' if scenario.gate else '    '} {scenario.description}"
-            )
+def listing(names: Sequence[str]) -> Iterator[str]:
+    _require("drill", names, [*DRILLS, *BY_NAME])
+    yield f"{'DRILL':34} {'LAB':12} {'NEEDS':8} DESCRIPTION"
+    for drill in (DRILLS[name] for name in names or DRILLS if name in DRILLS):
+        yield f"{drill.name:34} {drill.layout:12} {drill.needs:8} {drill.description}"
+        if names:
+            cases = [each + " (only if named)" * (each in drill.extra_cases) for each in drill.cases]
+            options = [f"{name.upper()}={default or ''}" for name, default in drill.options.items()]
+            for label, values in (("cases", cases), ("mutants", drill.mutants), ("options", options)):
+                yield f"  {label}: {', '.join(values) or 'none'}"
+    for each in SCENARIOS:
+        if each.name in names or not names:
+            yield f"{each.name:34} {f'matrix {each.number}' + ', gate' * each.gate:21} {each.description}"
+
+
+def _prepare(drill: Drill, options: Options, argv: Sequence[str]) -> int:
+    """Provide the drill's lab, and start again in its environment: the harness reads that when it is imported."""
+    # The variables of the calling make are in the environment, and must not override the drill's.
+    environment = {**drill.environment(os.environ), "MAKEFLAGS": ""}
+    make = ["make", "--no-print-directory", drill.prerequisite(options.cases)]
+    again = [sys.executable, "-m", "drills", *(each for each in argv if each != "--prepare")]
+    return subprocess.call(make, cwd=CHECKOUT, env=environment) or os.execve(sys.executable, again, environment)
+
+
+def main(argv: Sequence[str]) -> int:
+    arguments = parser().parse_intermixed_args(argv)
+    if arguments.name == "list":
+        print(*listing(arguments.cases), sep="\n")
         return 0
-    if options.command == "matrix":
-        unknown = [name for name in options.names if name not in BY_NAME]
-        if unknown:
-            top.error(f"unknown scenario {', '.join(unknown)}; run: python -m drills list")
-        if options.run_seed is not None and len(options.names) != 1:
-            top.error("--run-seed requires exactly one scenario name")
-    unknown = [name for name in getattr(options, "cases", ()) if name not in options.known_cases]
-    if unknown:
-        top.error(f"unknown case {', '.join(unknown)}")
-    asked = getattr(options, "seed", None)
-    seed = random.SystemRandom().randrange(1 << 32) if asked is None else asked
+    drill, options = select(arguments)
     # Clean up on SIGTERM as on Ctrl-C.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        if options.command == "two_phase_commit":
-            return two_phase.run(Hosts(), options.rounds, seed, round_seed=options.round_seed, mutant=options.mutant)
-        if options.command == power.NAME:
-            return power.run(options.cases, options.rounds, seed, options.mutant)
-        if options.command == month.NAME:
-            return month.run(options.cases, options.mutant)
-        if options.command in group.DRILLS:
-            return group.run(options.command, options.cases, options.mutant)
-        if options.command in disaster.DRILLS:
-            return disaster.run(options.command, options.cases, seed, options.mutant)
-        if options.command in lifecycle.DRILLS:
-            return lifecycle.run(options.command, options.cases, seed)
-        if options.command == journey.NAME:
-            return journey.run(lifecycle.TITLES)
-        if options.command in distance.DRILLS:
-            return distance.run(options.command, options.cases, options.mutant)
-        cluster = Cluster.open()
-        if options.command == read_replicas.NAME:
-            return read_replicas.run(cluster, options.mutant)
-        if options.command in witness.DRILLS:
-            return witness.run(cluster, options.command, options.cases, options.rounds, seed, options.mutant)
-        if options.command in comeback.DRILLS:
-            return comeback.run(cluster, options.command, options.cases, commits=options.commits, mutant=options.mutant)
-        if options.command in backup.DRILLS:
-            return backup.run(cluster, options.command, options.cases, options.rounds, seed, options.mutant)
-        if options.command == forgetful.NAME:
-            return forgetful.run(cluster, options.cases, options.mutant)
-        if options.command in operations.DRILLS:
-            return operations.run(cluster, options.command, options.cases, options.mutant)
-        if options.command in overload.DRILLS:
-            return overload.run(cluster, options.command, options.cases, options.mutant)
-        if options.command == withdrawal.NAME:
-            return withdrawal.run(cluster, options.cases, options.mutant)
-        if options.command == reconcile.NAME:
-            wanted = Options(options.delay, options.minutes, options.rounds)
-            return reconcile.run(cluster, options.cases, wanted, options.mutant)
-        if options.command in unattended.ALONE:
-            return unattended.run(cluster, [options.command], options.command)
-        if options.command in unattended.DRILLS:
-            return unattended.run(cluster, options.cases, options.command)
-        if options.command in routed.DRILLS:
-            return routed.run(cluster, options.command, seed, options.mutant)
-        if options.command == balancer.NAME:
-            return balancer.run(cluster, options.cases, options.mutant)
-        if options.command == alerts.NAME:
-            return alerts.run(cluster)
-        if options.command == "soak":
-            return soak.run(cluster, options.minutes, seed, options.driver, options.round_seed)
-        chosen = [BY_NAME[name] for name in options.names] or list(GATE if options.gate else SCENARIOS)
-        return matrix.run(
-            cluster, chosen, options.repeat, seed, options.driver, options.run_seed, options.megabytes, options.load
-        )
-    except (HarnessError, DrillError, HaError, LabError) as error:
+        status = _prepare(drill, options, argv) if "prepare" in arguments else drill.run(options)
+        if status:
+            log_progress(f"{drill.name} failed")
+        elif drill.name not in (MATRIX, SOAK):
+            print(verdict.render(verdict.load(REPORTS / "report.json")))
+        return status
+    except RUN_ERRORS as error:
         log_progress(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
-        log_progress("interrupted; the faults are healed, and the next session repairs the cluster")
+        log_progress("interrupted; the faults are healed, and the next drill repairs the cluster")
         return 130
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

@@ -26,10 +26,10 @@ from typing import Any
 import requests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import service
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
+from drills.core.rounds import run_case, write_report
 from drills.errors import DrillError
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from drills.withdrawal import incident
 from harness import access, manager, prometheus, witnesses
 from harness.cluster import Cluster
@@ -46,7 +46,7 @@ TITLES = {
     "fired": "Each alert has fired",
     "round": "The round ran to completion",
 }
-_PLACE = RESULTS / NAME
+_PLACE = REPORTS / NAME
 _LOCALHOST = "127.0.0.1"
 _HOOK_SECONDS = 20
 _WITNESS_ALERTS = ("WitnessFillingUp", "WitnessNotAcknowledging")

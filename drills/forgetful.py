@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from drills.comeback.judge import Check, check
-from drills.distance import mutants
-from drills.rounds import run_case, write_report
+from drills.core import service_mutant
+from drills.core.checks import Check, check
+from drills.core.rounds import run_case, write_report
 from drills.unattended.stage import GONE, wait_until_healthy
 from harness import manager
 from harness.cluster import Cluster
@@ -29,7 +29,7 @@ TITLES = {
 }
 MUTANTS = {
     # The claim kept is granted from settings alone.
-    "trusts_settings": mutants.Mutant(
+    "trusts_settings": service_mutant.Mutant(
         NAME, "rows", manager.UNIT, "topology/proof.py", "if observed and not _unsafe(", "if not _unsafe("
     )
 }
@@ -206,7 +206,7 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str) -> int:
     manager.expect_deployed(cluster)
     version, began_at = cluster.primary().version, time.time()
     asked = names or list(CASES)[: 1 if mutant else None]
-    with mutants.installed(cluster, MUTANTS[mutant]) if mutant else contextlib.nullcontext():
+    with service_mutant.installed(cluster, MUTANTS[mutant]) if mutant else contextlib.nullcontext():
         rounds = [run_case(name, functools.partial(_run_round, cluster, CASES[name]), TITLES) for name in asked]
     about = {"scenario": NAME, "description": DESCRIPTION, "all_cases": list(CASES), "mutant": mutant}
     return write_report(rounds, TITLES, server_version=version, began_at=began_at, **about)

@@ -11,8 +11,10 @@ from drills.programs import drill_common
 from harness.paths import WORK
 from lab.config import CHECKOUT
 
+REPORTS = CHECKOUT / "build" / "drill"
+"""The report of the last drill, and a directory for each drill."""
 RESULTS = CHECKOUT / "build" / "drills"
-"""report.json, report.html, and a directory for each run: <scenario>-<n>."""
+"""Of the fault matrix: report.json, report.html, and a directory for each run: <scenario>-<n>."""
 JOURNALS = WORK / "drills-journal"
 """Failover journals of the procedure's control hosts. The next run resumes a run that was killed."""
 

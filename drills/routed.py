@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, contextmanager
 from drills import plan
 from drills.drivers import BY, choose
 from drills.errors import DrillError
-from drills.paths import JOURNALS, RESULTS
+from drills.paths import JOURNALS, REPORTS, RESULTS
 from drills.run import Mutant, Run, log_result
 from drills.scenarios import BY_NAME
 from drills.steps import MANAGER
@@ -19,9 +19,7 @@ from harness.cluster import Cluster
 from harness.haproxy import WRITER, HAProxy
 from harness.manager import Manager
 from harness.progress import log_progress
-from lab.config import CHECKOUT
 
-REPORTS = CHECKOUT / "build" / "drill"
 _TABLE = "inet lab_mutant"
 
 

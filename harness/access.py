@@ -145,18 +145,18 @@ def account(primary: str, user: str, duty: str, place: Path) -> str:
     return secret.read_text()
 
 
+def playbook_command(playbook: str, **variables: Any) -> list[str]:
+    program, local_path = Path(sys.executable).with_name("ansible-playbook"), Path(__file__).with_name(playbook)
+    return [str(program), str(local_path) if local_path.exists() else playbook, "-e", json.dumps(variables)]
+
+
 def play(playbook: str, **variables: Any) -> str:
     """Run a playbook from this directory, or a collection playbook given by its fully qualified name.
 
     :returns: its standard output.
     :raises HarnessError: the playbook failed.
     """
-    local_path = Path(__file__).with_name(playbook)
-    command = [
-        str(Path(sys.executable).with_name("ansible-playbook")),
-        str(local_path) if local_path.exists() else playbook,
-    ]
-    command += ["-e", json.dumps(variables)]
+    command = playbook_command(playbook, **variables)
     done = subprocess.run(
         command, check=False, capture_output=True, text=True, timeout=_PLAYBOOK_SECONDS, env=environment()
     )

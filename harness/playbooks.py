@@ -5,9 +5,9 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -74,9 +74,9 @@ class Playbooks:
         self._directory.mkdir(parents=True, exist_ok=True)
         log = self._directory / f"{len(list(self._directory.glob('*.log'))) + 1:02}-{playbook}.log"
         reports = log.with_suffix("")
-        command = [str(Path(sys.executable).with_name("ansible-playbook")), f"lossless.mysql_ha.{playbook}", *options]
+        every = {"mysql_ha_report_directory": str(reports), **self.variables, **variables}
+        command = [*access.playbook_command(f"lossless.mysql_ha.{playbook}", **every), *options]
         command += ["-i", str(self._inventory)] if self._inventory else []
-        command += ["-e", json.dumps({"mysql_ha_report_directory": str(reports), **self.variables, **variables})]
         log_progress(f"{' '.join((playbook, *options, *(f'{k}={v}' for k, v in variables.items())))} > {log}")
         began = time.time()
         with log.open("w") as output:
@@ -93,6 +93,16 @@ class Playbooks:
         seconds, report = time.time() - began, reports / f"{playbook}.json"
         log_progress(f"{playbook}: exit status {status} after {seconds:.0f} s")
         return Run(status, log, began, seconds, json.loads(report.read_text()) if report.exists() else {})
+
+
+def last_failure(output: str) -> str:
+    """Return the last failed task with its failures, for a failure message; without one, the tail of the output."""
+    for task in reversed(re.split(r"^(?=TASK \[|RUNNING HANDLER \[|PLAY )", output, flags=re.MULTILINE)):
+        results = re.split(r"^(?=(?:ok|changed|skipping|fatal|failed): \[)", task, flags=re.MULTILINE)
+        failures = [each for each in results if each.startswith(("fatal", "failed")) and "...ignoring" not in each]
+        if failures:
+            return "\n".join([task.splitlines()[0].rstrip("* "), *(each.strip()[:6000] for each in failures)])
+    return output[-6000:]
 
 
 def _wait(process: subprocess.Popen[bytes], log: Path, kill_when: Callable[[], bool]) -> None:

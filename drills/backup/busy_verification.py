@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from drills.backup import judge
 from drills.backup.drill_options import DrillOptions, Outcome
-from drills.comeback.judge import check
+from drills.core.checks import check
 from harness import access, sysbench
 from harness.archive import CONFIGURATION, COPIES, Archive
 from harness.backup_host import HOST, schedules

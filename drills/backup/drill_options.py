@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ import time
 
 from drills.backup import judge
 from drills.backup.drill_options import DrillOptions, Outcome
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.errors import DrillError
 from harness import access
 from harness.backup_host import HOST

@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 
 from drills.backup import judge
 from drills.backup.drill_options import DrillOptions, Outcome
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from harness.backup_host import HOST, schedules
 from harness.cluster import Cluster
 from harness.errors import HarnessError

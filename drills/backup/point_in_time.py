@@ -15,7 +15,7 @@ from typing import Any
 
 from drills.backup import broken_restore, judge, odd_schema
 from drills.backup.drill_options import DrillOptions, Outcome
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from harness.backup_host import HOST, KILLED, METHODS, PLACE, Backups, backed_up, install_mydumper, source
 from harness.backup_job import STREAM_USER
 from harness.cluster import Cluster

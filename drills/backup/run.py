@@ -22,8 +22,8 @@ from drills.backup import (
 )
 from drills.backup.busy_verification import at_half_load, over_several_nights
 from drills.backup.drill_options import DrillOptions, Outcome
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.core.rounds import run_case, write_report
+from drills.paths import REPORTS
 from harness.backup_host import deploy
 from harness.cluster import Cluster
 from harness.progress import log_progress
@@ -100,7 +100,7 @@ def run(cluster: Cluster, scenario: str, cases: Sequence[str], cuts: int, seed: 
 
     :param cases: if empty, all cases, or the one that must detect the mutant.
     """
-    drill, place = DRILLS[scenario], RESULTS / scenario
+    drill, place = DRILLS[scenario], REPORTS / scenario
     cases = cases or ([broken_restore.MUTANTS[mutant].case] if mutant in broken_restore.MUTANTS else list(drill.cases))
     shutil.rmtree(place, ignore_errors=True)
     (place / "writer").mkdir(parents=True)

@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from drills.balancer import applications, clients, judge
 from drills.balancer.instance import wait_until
 from drills.balancer.stage import BalancerStage
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.errors import DrillError
 from harness import access, manager
 from harness.access import Endpoint

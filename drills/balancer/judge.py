@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.unattended import judge as unattended
 
 READ_ONLY_ERROR = 1290

@@ -3,23 +3,22 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import shutil
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from drills.balancer import judge
 from drills.balancer.cases import CASES, MUTANTS
 from drills.balancer.stage import BalancerStage
-from drills.comeback import page, report
-from drills.comeback.judge import Check
-from drills.comeback.stage import RUN_ERRORS
-from drills.programs import frame
-from drills.two_phase.run import RESULTS
+from drills.core.checks import Check
+from drills.core.rounds import Outcome, run_case, write_report
+from drills.errors import RUN_ERRORS
+from drills.paths import REPORTS
 from drills.unattended import judge as unattended
 from drills.unattended.run import check_rows
 from harness.cluster import Cluster
-from harness.machine import Watch
 from harness.manager import APPLICATION_HOST
 from harness.progress import log_progress
 from harness.writer import Writer
@@ -33,7 +32,7 @@ LOAD = {"connections": 4, "fresh_connections": 2, "connect_timeout": 3, "handsha
 def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
     """Return an exit status: 0 when every check holds. A mutant runs its own case unless others are named."""
     asked = list(names or ([MUTANTS[mutant].case] if mutant else CASES))
-    directory = RESULTS / NAME
+    directory = REPORTS / NAME
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     primary, began_at = cluster.primary(), time.time()
@@ -44,64 +43,41 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
         with writer:
             writer.wait(primary.server_uuid, 100, 60)
             for name in asked:
-                rounds.append(_run_case(stage, name, mutant))
-                unattended.log_checks(rounds[-1], log_progress)
+                case = functools.partial(_case, stage, name, mutant)
+                rounds.append(run_case(name, case, judge.TITLES, CASES[name].description))
                 try:
                     stage.whole()
                 except RUN_ERRORS:
                     break  # the next case would not start from a healthy cluster
         rounds.append(check_rows(cluster, writer))
-        unattended.log_checks(rounds[-1], log_progress)
     finally:
         stage.close()
-    document = report.document(
+    return write_report(
         rounds,
+        judge.TITLES,
         scenario=NAME,
         description=DESCRIPTION,
         asked=[*asked, unattended.ROWS],
         all_cases=[*CASES, unattended.ROWS],
-        settings={},
         mutant=mutant,
         server_version=primary.version,
         began_at=began_at,
-        ended_at=time.time(),
-        titles=judge.TITLES,
     )
-    report.write(document, RESULTS, _render)
-    log_progress(f"{document['verdict']}; written: {RESULTS / 'report.json'} and report.html")
-    return 0 if document["verdict"] == "pass" else 1
 
 
-def _run_case(stage: BalancerStage, name: str, mutant: str) -> dict[str, Any]:
+def _case(stage: BalancerStage, name: str, mutant: str) -> Outcome:
     log_progress(f"{NAME}: {name}: {CASES[name].description}")
     checks: list[Check] = []
-    with Watch() as watch:
-        try:
-            primary = stage.ready()
-            with contextlib.ExitStack() as stack:
-                if mutant:
-                    stack.enter_context(stage.haproxy.edited(MUTANTS[mutant].pattern, MUTANTS[mutant].replacement))
-                checks += CASES[name].run(stage, primary)
-            stage.over()
-            checks.append(unattended.writes(stage.wait_for_writes(30)))
-            stage.ready()
-            checks.append(unattended.whole(time.time() - stage.since))
-        except RUN_ERRORS as error:
-            checks.append(unattended.trouble("case", f"{type(error).__name__}: {error}"))
-    return {
-        "case": name,
-        "said": CASES[name].description,
-        "seconds": round(watch.condition.seconds, 1),
-        "condition": watch.condition.as_dict(),
-        "checks": checks,
-        "facts": {},
-    }
-
-
-def _render(document: Mapping[str, Any]) -> str:
-    cases = "".join(
-        f"<h2>{frame.text(one['case'])}: {frame.text(one['said'])}</h2>"
-        + frame.checks((check["holds"], judge.TITLES[check["name"]], check["said"]) for check in one["checks"])
-        for one in document["rounds"]
-    )
-    return page.document(document, "Clients behind HAProxy", cases, "The clients' logs are in the directory balancer.")
+    try:
+        primary = stage.ready()
+        with contextlib.ExitStack() as stack:
+            if mutant:
+                stack.enter_context(stage.haproxy.edited(MUTANTS[mutant].pattern, MUTANTS[mutant].replacement))
+            checks += CASES[name].run(stage, primary)
+        stage.over()
+        checks.append(unattended.writes(stage.wait_for_writes(30)))
+        stage.ready()
+        checks.append(unattended.whole(time.time() - stage.since))
+    except RUN_ERRORS as error:
+        checks.append(unattended.trouble("case", f"{type(error).__name__}: {error}"))
+    return checks, {}

@@ -14,6 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from drills.comeback import clients, judge, workload
 from drills.comeback.rewind import PROVEN, ROW_CHANGED, VERIFIED, change_a_row, compared, facts, waiting
 from drills.comeback.stage import REJOIN_UNIT, Stage
+from drills.core.checks import Check, check
 from drills.errors import DrillError
 from harness.cluster import Cluster
 from harness.errors import HarnessError
@@ -107,7 +108,7 @@ def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
     return {"checks": [*checks, *compared(stage, before)], "facts": {**known, "journal": stage.rejoin_log()}}
 
 
-def _broken(stage: Stage, case: Case) -> list[judge.Check]:
+def _broken(stage: Stage, case: Case) -> list[Check]:
     """Run the playbook a first time, inject the fault, and heal it afterwards."""
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("SET GLOBAL clone_max_data_bandwidth = %s", (_MEBIBYTES_A_SECOND,))
@@ -126,7 +127,7 @@ def _broken(stage: Stage, case: Case) -> list[judge.Check]:
     code, message = str(result.get("code", "")), str(result.get("msg", output[-400:]))
     checks = [judge.broke(broke, share), judge.failure_reported(status, code, message, case.codes)]
     if state == VERIFIED:
-        checks.append(judge.check("not_done", ["the rejoin table says verified after a failed clone"], ""))
+        checks.append(check("not_done", ["the rejoin table says verified after a failed clone"], ""))
     return checks
 
 

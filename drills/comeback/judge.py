@@ -1,8 +1,4 @@
-"""Checks of the rejoin drills. Pure. tests/unit/drills_comeback shows that each check can fail.
-
-A check is {name, holds, said}: ``holds`` is the result and ``said`` the message. ``holds`` is None if there was nothing
-to observe, which is not a pass.
-"""
+"""Checks of the rejoin drills. Pure. tests/unit/drills_comeback shows that each check can fail."""
 
 from __future__ import annotations
 
@@ -11,9 +7,8 @@ from typing import Any, Optional
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
+from drills.core.checks import Check, check
 from drills.two_phase.contents import Contents
-
-Check = dict[str, Any]
 
 TITLES = {
     "waited": "The commits were in the primary's binlog when it was killed, and no client received OK",
@@ -35,16 +30,6 @@ TITLES = {
     "equal": "Every server equals the primary, row by row",
     "round": "The round ran to completion",
 }
-
-
-def check(name: str, wrong: Sequence[str], message: str, *, seen: bool = True) -> Check:
-    if wrong:
-        return {"name": name, "holds": False, "said": "; ".join(wrong)}
-    return {"name": name, "holds": True if seen else None, "said": message if seen else "nothing was observed"}
-
-
-def trouble(message: str) -> Check:
-    return check("round", [message], "")
 
 
 def waited(asked: int, number: int, succeeded: int, errors: Sequence[str]) -> Check:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from drills.core.checks import passed
+from drills.core.page import document
 from drills.programs import frame
 
 text, number = frame.text, frame.number
@@ -25,33 +27,6 @@ _HEADLINES = {
 def render(report: Mapping[str, Any]) -> str:
     title = _HEADLINES.get(report["scenario"], report["scenario"])
     return document(report, title, _rounds(report) + _details(report), _FOOTER)
-
-
-def document(report: Mapping[str, Any], title: str, shown: str, footer: str) -> str:
-    """Return the page for a report of this format. ``shown``: HTML of the rounds. ``footer``: plain text."""
-    passed = report["verdict"] == "pass"
-    checks = frame.checks((one["holds"], one["title"], one["said"]) for one in report["checks"])
-    reasons = frame.reasons(text(reason) for reason in report["reasons"])
-    body = f"{_header(report, title, passed)}{reasons}<h2>Checks</h2>{checks}{shown}"
-    return frame.document(f"{'pass' if passed else 'fail'}: {text(title)}", f"{body}<footer>{text(footer)}</footer>")
-
-
-def _header(report: Mapping[str, Any], title: str, passed: bool) -> str:
-    held = sum(check["holds"] is True for check in report["checks"])
-    summary = f"{held} of {len(report['checks'])} checks passed; rounds: {len(report['rounds'])}"
-    mutant = f"<p><b>With a mutant: {text(report['mutant'])}.</b> The drill must fail.</p>" if report["mutant"] else ""
-    missing = f'<p class="soft">Not requested: {text(", ".join(report["not_run"]))}.</p>' if report["not_run"] else ""
-    return (
-        f'<header><div><div class="kicker">Drill, MySQL {text(report["server_version"])}, '
-        f"{frame.day(report['began_at'])}, load {text(report['conditions']['load'])}</div><h1>{text(title)}</h1>"
-        f"<p>{text(report['description'])}.</p>{mutant}{missing}</div>"
-        f"{frame.verdict(passed, summary)}</header>"
-    )
-
-
-def good(one: Mapping[str, Any]) -> bool:
-    """Return whether all checks of a round passed."""
-    return all(each["holds"] is True for each in one["checks"])
 
 
 def _rounds(report: Mapping[str, Any]) -> str:
@@ -80,7 +55,7 @@ def _round(one: Mapping[str, Any]) -> str:
         "&ndash;" if back is None else frame.duration(back * 1000),
     )
     return (
-        f'<tr class="{"" if good(one) else "bad"}">{frame.mark(good(one), worded=False)}'
+        f'<tr class="{"" if passed(one) else "bad"}">{frame.mark(passed(one), worded=False)}'
         f"<td><b>{text(one['case'].replace('_', ' '))}</b><span class=about>{text(one['said'])}</span></td>"
         + "".join(f'<td class="number">{cell}</td>' for cell in cells)
         + f"<td>{text(facts.get('state'))}<span class=about>{text(facts.get('detail'))}</span></td></tr>"

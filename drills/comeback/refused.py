@@ -12,6 +12,7 @@ from drills.comeback import clients, judge, workload
 from drills.comeback.clients import Statements
 from drills.comeback.rewind import PROVEN, VERIFIED, change_a_row, compared, facts, waiting
 from drills.comeback.stage import Stage, Waiting
+from drills.core.checks import Check
 from harness.cluster import Cluster
 
 NAME = "rewind_refused"
@@ -153,7 +154,7 @@ def _replicas_know_semi_sync_is_off(stage: Stage) -> bool:
     return all(stage.hosts.run(name, "mysql", "-N", "-B", "-e", ask).strip() == "0" for name in replicas)
 
 
-def _cloned(stage: Stage, case: Case, unacknowledged: str, mutant: str) -> list[judge.Check]:
+def _cloned(stage: Stage, case: Case, unacknowledged: str, mutant: str) -> list[Check]:
     checks = []
     if case.degraded:
         _status, _output, result = stage.rejoin(unacknowledged if mutant == GIVEN_UP_AT_ONCE else "")

@@ -12,6 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind im
 from drills.comeback import clients, judge, workload
 from drills.comeback.clients import Statements
 from drills.comeback.stage import DECIDED_WITHIN, Stage, Waiting
+from drills.core.checks import Check
 from harness.cluster import Cluster
 
 NAME = "rewind"
@@ -128,7 +129,7 @@ def _round(stage: Stage, case: Case, wanted: Sequence[Statements], mutant: str) 
     return {"checks": checks, "facts": facts(stage, seen, row)}
 
 
-def _not_comparable(stage: Stage, seen: Waiting, before: Any, checks: list[judge.Check]) -> dict[str, Any]:
+def _not_comparable(stage: Stage, seen: Waiting, before: Any, checks: list[Check]) -> dict[str, Any]:
     """Check that the server reports why it cannot be verified and stays unregistered, although its rows are equal."""
     stage.start()
     stage.until(
@@ -157,7 +158,7 @@ def _not_comparable(stage: Stage, seen: Waiting, before: Any, checks: list[judge
     return {"checks": checks, "facts": known}
 
 
-def _start_and_rejoin(stage: Stage, case: Case, mutant: str, checks: list[judge.Check]) -> dict[str, str]:
+def _start_and_rejoin(stage: Stage, case: Case, mutant: str, checks: list[Check]) -> dict[str, str]:
     if mutant == GATE_ABSENT:
         with stage.without_pre_start_check():
             stage.start()
@@ -184,7 +185,7 @@ def change_a_row(stage: Stage) -> None:
         cursor.execute("SET GLOBAL super_read_only = ON")
 
 
-def compared(stage: Stage, before: Any) -> list[judge.Check]:
+def compared(stage: Stage, before: Any) -> list[Check]:
     """Compare all servers with each other, and the primary with its earlier contents."""
     found = stage.all_contents()
     primary = found[stage.new][0]

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
+import functools
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from drills.comeback import clone, judge, refused, report, rewind
-from drills.comeback.stage import CONFIG, RUN_ERRORS, log_round
-from drills.two_phase.run import RESULTS
+from drills.comeback import clone, judge, page, refused, rewind
+from drills.comeback.stage import CONFIG
+from drills.core.rounds import Outcome, run_case, write_report
 from harness import configuration, manager
 from harness.cluster import Cluster
-from harness.machine import Watch
 from harness.progress import log_progress
 
 
@@ -46,19 +46,24 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
     drill = DRILLS[scenario]
     asked = list(names or drill.cases)
     rounds: list[dict[str, Any]] = []
-    found: dict[str, Any] = {"checks": [], "verdict": "fail"}
-    began_at = time.time()
+    began_at, status = time.time(), 1
     version = cluster.primary().version
     log_progress(f"{scenario}: {len(asked)} rounds" + (f", with the mutant {mutant}" if mutant else ""))
     # These drills test the operator's way. ``overload_crash`` tests the automatic clone.
     servers = [member.name for member in cluster.access.members]
     no_clone = configuration.changed(cluster.hosts, servers, CONFIG, {"clone_user": ""})
+
+    def case(name: str) -> Outcome:
+        found = drill.go(cluster, name, commits=commits, mutant=mutant)
+        return found["checks"], found["facts"]
+
     with manager.manager_paused(cluster), no_clone:
         for name in asked:
-            rounds.append(_one(drill, cluster, name, commits, mutant))
-            log_round(rounds[-1])
-            found = report.document(
+            rounds.append(run_case(name, functools.partial(case, name), judge.TITLES, drill.cases[name]))
+            status = write_report(
                 rounds,
+                judge.TITLES,
+                page.render,
                 scenario=scenario,
                 description=drill.description,
                 asked=asked,
@@ -67,28 +72,5 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
                 mutant=mutant,
                 server_version=version,
                 began_at=began_at,
-                ended_at=time.time(),
             )
-            report.write(found, RESULTS)
-    for one in found["checks"]:
-        log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
-    return 0 if found["verdict"] == "pass" else 1
-
-
-def _one(drill: Drill, cluster: Cluster, name: str, commits: int, mutant: str) -> dict[str, Any]:
-    began = time.monotonic()
-    with Watch() as watch:
-        try:
-            found = drill.go(cluster, name, commits=commits, mutant=mutant)
-        except RUN_ERRORS as error:
-            evidence = getattr(error, "evidence", None)
-            message = f"{type(error).__name__}: {error}" + (f" {str(evidence)[:2000]}" if evidence else "")
-            found = {"checks": [judge.trouble(message)], "facts": {}}
-    return {
-        "case": name,
-        "said": drill.cases[name],
-        "seconds": round(time.monotonic() - began, 1),
-        "condition": watch.condition.as_dict(),
-        **found,
-    }
+    return status

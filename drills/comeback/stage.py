@@ -7,7 +7,7 @@ import re
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -30,10 +30,8 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import KILLED
 from harness.paths import WORK
-from harness.progress import log_progress
 from lab import faults
 from lab.config import CHECKOUT
-from lab.errors import LabError
 
 CUT = "replication_cut"
 GATE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.gate"
@@ -406,14 +404,3 @@ def failed_result(output: str) -> dict[str, Any]:
             except ValueError:
                 continue
     return {}
-
-
-def log_round(what: Mapping[str, Any]) -> None:
-    """Log a one-line result of a round."""
-    broken = [f"{one['name']}: {one['said']}" for one in what["checks"] if one["holds"] is not True]
-    log_progress(
-        f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)"
-    )
-
-
-RUN_ERRORS = (HarnessError, DrillError, HaError, LabError)

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 
 TITLES = {
     "foretold": "Check mode shows the backup, the target, what is discarded and an estimate, and changes nothing",

@@ -7,7 +7,7 @@ import secrets
 import time
 from collections.abc import Iterator
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.disaster import judge
 from drills.disaster.judge import Kept
 from drills.disaster.object_store import REMOTE, ObjectStore

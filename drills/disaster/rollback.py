@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.disaster import judge
 from drills.disaster.application import Load
 from drills.disaster.judge import Sighting

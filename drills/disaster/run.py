@@ -8,12 +8,13 @@ import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from drills.comeback.judge import Check, trouble
+from drills.core.checks import Check, trouble
+from drills.core.drill import GROUP_CASE
+from drills.core.rounds import run_case, write_report
 from drills.disaster import judge, offsite, rollback, staging, survivors, total_loss
 from drills.disaster.mutants import MUTANTS
 from drills.disaster.stage import ERRORS, Stage
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from harness import access, innodb_cluster, manager
 from harness.cluster import Cluster
 from harness.hosts import Hosts
@@ -21,7 +22,6 @@ from harness.innodb_cluster import InnoDBCluster
 from harness.progress import log_progress
 
 Case = Callable[[Stage], Iterator[Check]]
-GROUP_CASE = "innodb_cluster"
 
 
 class Drill(NamedTuple):
@@ -69,7 +69,7 @@ def run_drill(
     asked, rounds, version = list(cases or list(drill.cases)[:1]), [], ""
     log_progress(f"{scenario}: seed {seed}")
     for name in asked:
-        directory = RESULTS / scenario / (mutant or name)
+        directory = REPORTS / scenario / (mutant or name)
         shutil.rmtree(directory, ignore_errors=True)
         stage = Stage(InnoDBCluster.open() if name == GROUP_CASE else _semi_sync(), directory, seed, mutant)
         version = stage.hosts.sql(stage.servers.primary(), "SELECT VERSION()")

@@ -11,11 +11,11 @@ from typing import Any
 
 import pymysql
 
-from drills.comeback.judge import Check, check
-from drills.comeback.stage import RUN_ERRORS
+from drills.core.checks import Check, check
 from drills.disaster import judge, mutants
 from drills.disaster.application import ENABLED_EVENTS, Load, Shop
 from drills.disaster.judge import History, Write
+from drills.errors import RUN_ERRORS
 from harness.archive import CONFIGURATION, COPIES, Archive
 from harness.backup_host import HOST
 from harness.cluster import Cluster

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster import application, judge
 from drills.disaster.application import logs_in
 from drills.disaster.stage import RESTORE, Stage, attempt, settled

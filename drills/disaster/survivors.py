@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster import judge
 from drills.disaster.stage import RESTORE, Stage, settled
 from harness import witnesses

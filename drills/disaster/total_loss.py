@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import Callable, Iterator, Mapping
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster import judge
 from drills.disaster.application import Load
 from drills.disaster.judge import Kept

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.distance import judge
 from drills.distance.stage import Stage
 from harness.playbooks import Playbooks

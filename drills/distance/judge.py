@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.programs import findings, page
 
 PORT_BOUND_MS = 3500

@@ -11,14 +11,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from drills.comeback.judge import Check, trouble
-from drills.comeback.stage import RUN_ERRORS
+from drills.core import service_mutant
+from drills.core.checks import Check, passed, trouble
+from drills.core.rounds import run_case, write_report
 from drills.distance import judge, mutants
 from drills.distance.cases import one_of_two_cities_continues, primary_site_fails
 from drills.distance.stage import Stage
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
-from drills.unattended.judge import passed
+from drills.errors import RUN_ERRORS
+from drills.paths import REPORTS
 from harness import layout
 from harness.cluster import Cluster
 from harness.hosts import Hosts
@@ -71,13 +71,13 @@ DRILLS: Mapping[str, Drill] = {
 
 def run(name: str, cases: Sequence[str], mutant: str = "") -> int:
     """Run a drill and return the exit status: 0 if all checks pass. The cluster is repaired after a failure."""
-    drill, directory = DRILLS[name], RESULTS / name
+    drill, directory = DRILLS[name], REPORTS / name
     asked = list(cases or drill.cases)
     shutil.rmtree(directory, ignore_errors=True)
     _heal(Hosts())
     layout.deploy(drill.layout)
     cluster = Cluster.open()
-    mutants.remove(cluster)
+    service_mutant.remove(cluster)
     sites = Sites(cluster, drill.layout.survives)
     version, began_at = cluster.primary().version, time.time()
     log_progress(f"{name}: {drill.description}" + (f"; mutant {mutant}: the drill must fail" if mutant else ""))
@@ -112,7 +112,7 @@ def _case(sites: Sites, drill: Drill, case: str, directory: Path, mutant: str) -
     checks = [judge.distance(measured, drill.round_trip_ms)]
     with ExitStack() as stack:
         if defect:
-            stack.enter_context(mutants.installed(cluster, defect))
+            stack.enter_context(service_mutant.installed(cluster, defect))
             cluster.repair()
         stack.callback(_heal, cluster.hosts)
         primary = sites.ready().name

@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.distance import judge
 from drills.errors import DrillError
 from drills.judge import WAKE_MS

@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import sta
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import RECOVERED
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.group.judge import equal
 from harness import innodb_cluster
 from harness.innodb_cluster import ROUTER, ROUTER_UNIT, WITHIN, InnoDBCluster

@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 
 TITLES = {
     "served": "Writes continued through Router",

@@ -14,13 +14,13 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 
-from drills.comeback.judge import Check
-from drills.distance import mutants
+from drills.core import service_mutant
+from drills.core.checks import Check
+from drills.core.rounds import run_case, write_report
 from drills.group import cases, judge, month_faults, month_operations
 from drills.group.month_stage import Event, Stage
 from drills.ledger import check_ledger
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from harness import manager
 from harness.cluster import Cluster
 from harness.innodb_cluster import InnoDBCluster
@@ -30,7 +30,7 @@ DESCRIPTION = "Faults and operations on an InnoDB Cluster in turn, under load th
 EVENTS: Mapping[str, Event] = {each.__name__: each for each in (*month_faults.EVENTS, *month_operations.EVENTS)}
 MUTANTS = {
     # A primary counts as writable because it is not read-only. The case primary_locked shows it.
-    "trusts_flags": mutants.Mutant(
+    "trusts_flags": service_mutant.Mutant(
         NAME, "agrees", manager.UNIT, "group/health.py", "    return False if node.report else None", "    return True"
     ),
 }
@@ -38,7 +38,7 @@ MUTANTS = {
 
 def run(asked: Sequence[str], mutant: str = "") -> int:
     """Run the drill and return the exit status: 0 if all checks pass."""
-    began_at, place = time.time(), RESULTS / NAME
+    began_at, place = time.time(), REPORTS / NAME
     shutil.rmtree(place, ignore_errors=True)
     place.mkdir(parents=True)
     stage = Stage(InnoDBCluster.open(), place)
@@ -46,7 +46,7 @@ def run(asked: Sequence[str], mutant: str = "") -> int:
     version = stage.sql(stage.primary, "SELECT VERSION()")
     with contextlib.ExitStack() as stack:
         if mutant:
-            stack.enter_context(mutants.installed(Cluster(stage.cluster.access, stage.hosts), MUTANTS[mutant]))
+            stack.enter_context(service_mutant.installed(Cluster(stage.cluster.access, stage.hosts), MUTANTS[mutant]))
         stack.enter_context(stage.under_load())
         names = asked or (["primary_locked"] if mutant else list(EVENTS))
         rounds = [run_case(name, functools.partial(_event, stage, EVENTS[name]), judge.TITLES) for name in names]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.group.judge import equal, within
 from drills.group.month_stage import Stage
 from harness.innodb_cluster import ROUTER

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.group.judge import equal, within
 from drills.group.month_stage import Stage
 from harness import access

@@ -12,7 +12,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui.client import SOCKET, Client
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from harness import access
 from harness.innodb_cluster import WITHIN, InnoDBCluster
 from harness.manager import CONTROL_HOST

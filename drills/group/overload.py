@@ -10,7 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.flow_control.pla
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.flow_control import THRESHOLDS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import PREFIX
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.group.judge import equal, within
 from drills.overload.stage import LONGEST_OUTAGE, slow_appliers
 from harness import sysbench

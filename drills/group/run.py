@@ -11,11 +11,11 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
+from drills.core.rounds import run_case, write_report
 from drills.group import cases, judge, overload
 from drills.ledger import check_ledger
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from harness import innodb_cluster
 from harness.cluster import Cluster
 from harness.hosts import KILLED, Hosts
@@ -65,7 +65,7 @@ def run(scenario: str, asked: Sequence[str], mutant: str = "") -> int:
     rounds = []
     for name in asked:
         case = MUTANTS[scenario][mutant] if mutant else every[name]
-        work = functools.partial(_under_load, cluster, case, RESULTS / scenario / name, scenario == MIGRATION)
+        work = functools.partial(_under_load, cluster, case, REPORTS / scenario / name, scenario == MIGRATION)
         rounds.append(run_case(name, work, judge.TITLES))
     return write_report(
         rounds,

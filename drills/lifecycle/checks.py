@@ -6,7 +6,7 @@ import itertools
 import time
 from collections.abc import Sequence
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster.application import Load
 from drills.disaster.stage import Stage
 from harness.playbooks import Run

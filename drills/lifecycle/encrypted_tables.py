@@ -7,7 +7,7 @@ import secrets
 import time
 from collections.abc import Iterator
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster import judge
 from drills.disaster.stage import Stage, settled
 from drills.lifecycle import checks

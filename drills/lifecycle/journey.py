@@ -16,14 +16,14 @@ from typing import Any
 import yaml
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.accounts import random_password
 
-from drills.comeback.judge import Check, check, trouble
+from drills.core.checks import Check, check, trouble
+from drills.core.rounds import run_case, write_report
 from drills.disaster.run import checks_of
 from drills.disaster.stage import ERRORS, settled
 from drills.errors import DrillError
 from drills.lifecycle import checks, source_server
 from drills.lifecycle.source_server import CLUSTER, SOURCE, Application
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from drills.unattended.upgrades import OWN_TASKS
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
@@ -56,7 +56,7 @@ def run(titles: Mapping[str, str]) -> int:
     def case() -> tuple[list[Check], dict[str, Any]]:
         found: list[Check] = []
         try:
-            checks_of(Journey(RESULTS / NAME, facts).steps(), "", found)
+            checks_of(Journey(REPORTS / NAME, facts).steps(), "", found)
         except ERRORS as error:
             found.append(trouble(f"{type(error).__name__}: {error}"))
         return found, facts

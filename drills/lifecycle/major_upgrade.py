@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster import judge
 from drills.disaster.stage import Stage, settled
 from drills.errors import DrillError

@@ -8,7 +8,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.disaster.stage import Stage, settled
 from drills.lifecycle import checks, source_server
 from drills.lifecycle.migration import Migration

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from drills.core.drill import GROUP_CASE
 from drills.disaster import judge
 from drills.disaster import run as disaster
 from drills.lifecycle import encrypted_tables, major_upgrade, migrate_in
@@ -18,7 +19,7 @@ DRILLS: Mapping[str, disaster.Drill] = {
     ),
     "migrate_in": disaster.Drill(
         "A server outside the inventory is migrated under load",
-        {"cut_over": migrate_in.cut_over, disaster.GROUP_CASE: migrate_in.into_group},
+        {"cut_over": migrate_in.cut_over, GROUP_CASE: migrate_in.into_group},
     ),
 }
 TITLES = {

@@ -14,7 +14,7 @@ import pymysql
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect, version_tuple
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.tls import unverified_context
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from harness.hosts import Hosts
 from lab import existing_server, spare_hosts
 from lab.config import CHECKOUT

@@ -6,7 +6,7 @@ import contextlib
 import time
 from pathlib import Path
 
-from drills.distance.mutants import Mutant, installed
+from drills.core.service_mutant import Mutant, installed
 from drills.operations.stage import Stage
 from harness import keeper
 from harness.manager import APPLICATION_HOST

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import uuid
 
-from drills.distance.mutants import Mutant, installed
+from drills.core.service_mutant import Mutant, installed
 from drills.operations.stage import SCHEMA, Stage
 from harness import keeper
 from harness.servers import DATA

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from drills.comeback.judge import Check, trouble
-from drills.comeback.stage import RUN_ERRORS
+from drills.core.checks import Check, trouble
+from drills.core.rounds import run_case, write_report
+from drills.errors import RUN_ERRORS
 from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart
 from drills.operations.stage import SCHEMA, Stage
-from drills.rounds import run_case, write_report
 from harness import manager
 from harness.cluster import Cluster
 from harness.paths import WORK

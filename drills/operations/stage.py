@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.unattended.run import check_rows
 from drills.unattended.stage import RESTARTS, wait_until_healthy
 from harness.cluster import Cluster

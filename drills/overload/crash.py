@@ -10,7 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import co
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.overload.stage import WITHIN, Stage
 from harness import keeper, manager
 from harness.hosts import KILLED

@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import locks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.overload.stage import LONGEST_OUTAGE, WITHIN, Stage
 from harness.paths import WORK
 from harness.playbooks import Playbooks

@@ -8,11 +8,11 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from drills.comeback.judge import Check, check
-from drills.distance.mutants import Mutant, installed
+from drills.core.checks import Check, check
+from drills.core.rounds import run_case, write_report
+from drills.core.service_mutant import Mutant, installed
 from drills.overload import crash, operations
 from drills.overload.stage import WITHIN, Stage
-from drills.rounds import run_case, write_report
 from drills.unattended.run import check_rows
 from drills.unattended.stage import wait_until_healthy
 from harness import keeper, manager, sysbench

@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.flow_control.bac
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.flow_control import DELAY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.unattended.stage import RESTARTS
 from harness.cluster import Cluster
 from harness.errors import HarnessError

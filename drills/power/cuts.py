@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.ledger import check_ledger
 from drills.power import judge
 from drills.power.stage import WITHIN, Stage, watch

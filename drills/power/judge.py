@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.group import judge as group
 
 TITLES = {

@@ -11,16 +11,15 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check, passed
+from drills.core.rounds import run_case, write_report
 from drills.errors import DrillError
 from drills.group.judge import kept
 from drills.ledger import check_ledger
+from drills.paths import REPORTS
 from drills.power import cuts, deployment, judge
 from drills.power.mutants import MUTANTS
 from drills.power.stage import Site, Stage
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
-from drills.unattended.judge import passed
 from harness import access, witnesses
 from harness.cluster import Cluster
 from harness.hosts import Hosts
@@ -32,6 +31,7 @@ NAME = "power_loss"
 DESCRIPTION = "Hosts lose power and their unsynced writes under load; no commit is lost, and no operator is needed"
 ROUNDS = 20
 CASES = (*deployment.CASES, *{**cuts.SEMI_SYNC, **cuts.GROUP})
+EXTRA_CASES = deployment.CASES[1:]
 _CUTS = {deployment.GROUP: cuts.GROUP, deployment.MEMORY: cuts.CONTROL}
 _Result = tuple[list[Check], dict[str, Any]]
 
@@ -55,7 +55,7 @@ def schedule(asked: Sequence[str], rounds: int, seed: int, mutant: str = "") -> 
 def run(asked: Sequence[str], count: int, seed: int, mutant: str = "") -> int:
     """Run the drill and return the exit status: 0 if all checks pass."""
     case, planned = schedule(asked, count, seed, mutant)
-    directory, known = RESULTS / NAME / case, _CUTS.get(case, cuts.SEMI_SYNC)
+    directory, known = REPORTS / NAME / case, _CUTS.get(case, cuts.SEMI_SYNC)
     shutil.rmtree(directory, ignore_errors=True)
     log_progress(f"{NAME}: {case}, seed {seed}")
     backups = any(known[name] is cuts.backup for name, _tail in planned)

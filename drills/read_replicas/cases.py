@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPT
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import lineage
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.read_replicas import judge
 from drills.read_replicas.stage import DELAY, Stage, eventually, site
 from harness import access

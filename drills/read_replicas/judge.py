@@ -7,7 +7,7 @@ from collections.abc import Collection
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, ON, ServerState
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 
 TITLES = {
     "follows": "A read replica replicates from the primary, with its delay, and does not acknowledge",

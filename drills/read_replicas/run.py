@@ -7,14 +7,14 @@ import shutil
 import time
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check, passed
+from drills.core.rounds import run_case, write_report
 from drills.ledger import check_ledger
+from drills.paths import REPORTS
 from drills.read_replicas import cases, judge
 from drills.read_replicas.cases import CASES, HEALTHY_WITHIN, MUTANTS
 from drills.read_replicas.stage import Stage, site
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
-from drills.unattended.judge import passed, rows
+from drills.unattended.judge import rows
 from drills.unattended.stage import Stage as UnattendedStage
 from harness import manager
 from harness.cluster import Cluster
@@ -36,7 +36,7 @@ def run(cluster: Cluster, mutant: str = "") -> int:
     :raises HarnessError: no manager is deployed.
     :raises DrillError: the lab does not have five servers and HAProxy.
     """
-    directory = RESULTS / NAME
+    directory = REPORTS / NAME
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     first, began_at = cluster.primary(), time.time()

@@ -30,7 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.run import Limits
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
 from drills.reconcile import judge, plants
 from drills.reconcile.plants import Plant
 from drills.reconcile.stage import Stage

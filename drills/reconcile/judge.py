@@ -1,6 +1,6 @@
 """Compare a consistency report with the expected result. Pure. tests/unit/drills_reconcile shows each check failing.
 
-A check is {name, holds, said}, as in ``drills/comeback/judge.py``. A report comes from ``consistency/run.py``.
+A report comes from ``consistency/run.py``.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.find
     UNSTABLE,
 )
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.reconcile.plants import Identity, Plant, Shape, identity
 from drills.reconcile.tables import ALWAYS_CHANGING, SCHEMA
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from drills.comeback import page as comeback
+from drills.core.checks import passed
+from drills.core.page import document
 from drills.programs import frame
 
 text, number = frame.text, frame.number
@@ -19,7 +20,7 @@ _FOOTER = (
 
 
 def render(report: Mapping[str, Any]) -> str:
-    return comeback.document(report, _HEADLINE, _rounds(report) + _details(report), _FOOTER)
+    return document(report, _HEADLINE, _rounds(report) + _details(report), _FOOTER)
 
 
 def _rounds(report: Mapping[str, Any]) -> str:
@@ -40,7 +41,7 @@ def _round(one: Mapping[str, Any]) -> str:
         f"{count} {verdict.replace('_', ' ')}" for verdict, count in sorted(facts.get("verdicts", {}).items())
     )
     return (
-        f'<tr class="{"" if comeback.good(one) else "bad"}">{frame.mark(comeback.good(one), worded=False)}'
+        f'<tr class="{"" if passed(one) else "bad"}">{frame.mark(passed(one), worded=False)}'
         f"<td><b>{text(one['case'].replace('_', ' '))}</b><span class=about>{text(one['said'])}</span></td>"
         f"{cells}<td>{text(verdicts)}</td></tr>"
     )

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 import functools
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
-from drills.comeback import report
-from drills.comeback.judge import trouble
-from drills.comeback.stage import RUN_ERRORS, log_round
+from drills.core.rounds import Outcome, run_case, write_report
 from drills.reconcile import cases, judge, page
 from drills.reconcile.cases import CASES, Options
 from drills.reconcile.mutants import MUTANTS
 from drills.reconcile.stage import Stage
-from drills.two_phase.run import RESULTS
 from harness import manager
 from harness.cluster import Cluster
-from harness.machine import Watch
 from harness.progress import log_progress
 
 NAME = "reconcile"
@@ -36,8 +32,7 @@ def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = 
     """
     asked = list(names or ([MUTANTS[mutant].case] if mutant else CASES))
     rounds: list[dict[str, Any]] = []
-    found: dict[str, Any] = {"checks": [], "verdict": "fail"}
-    began_at = time.time()
+    began_at, status = time.time(), 1
     version = cluster.primary().version
     log_progress(
         f"{NAME}: {', '.join(asked)}" + (f"; with the mutant {mutant}: {MUTANTS[mutant].description}" if mutant else "")
@@ -45,36 +40,32 @@ def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = 
     with manager.manager_paused(cluster):
         for name in (*asked, AFTERWARDS):
             if name == AFTERWARDS:
-                rounds.append(_one(name, _AFTERWARDS_DESCRIPTION, functools.partial(_everything, cluster)))
+                rounds.append(run_case(name, lambda: _everything(cluster), judge.TITLES, _AFTERWARDS_DESCRIPTION))
             else:
                 go = functools.partial(_case, cluster, name, options, mutant)
-                rounds.append(_one(name, CASES[name].description, go))
-            log_round(rounds[-1])
-            found = report.document(
+                rounds.append(run_case(name, go, judge.TITLES, CASES[name].description))
+            status = write_report(
                 rounds,
+                judge.TITLES,
+                page.render,
                 scenario=NAME,
                 description=DESCRIPTION,
                 asked=asked,
                 all_cases=list(CASES),
-                titles=judge.TITLES,
                 settings={"delay": options.delay, "minutes": options.minutes, "rounds_of_clean": options.rounds},
                 mutant=mutant,
                 server_version=version,
                 began_at=began_at,
-                ended_at=time.time(),
             )
-            report.write(found, RESULTS, page.render)
-    for one in found["checks"]:
-        log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
-    return 0 if found["verdict"] == "pass" else 1
+    return status
 
 
-def _case(cluster: Cluster, name: str, options: Options, mutant: str) -> dict[str, Any]:
-    return cases.go(Stage(cluster, mutant), name, options)
+def _case(cluster: Cluster, name: str, options: Options, mutant: str) -> Outcome:
+    found = cases.go(Stage(cluster, mutant), name, options)
+    return found["checks"], found["facts"]
 
 
-def _everything(cluster: Cluster) -> dict[str, Any]:
+def _everything(cluster: Cluster) -> Outcome:
     whole = Stage(cluster).truth(())
     facts = {
         "comparisons": 1,
@@ -83,22 +74,4 @@ def _everything(cluster: Cluster) -> dict[str, Any]:
         "rechecked": whole["counts"]["rechecked"],
         "verdicts": whole["counts"]["by_verdict"],
     }
-    return {"checks": [judge.restored(whole)], "facts": facts}
-
-
-def _one(name: str, description: str, go: Callable[[], dict[str, Any]]) -> dict[str, Any]:
-    began = time.monotonic()
-    with Watch() as watch:
-        try:
-            found = go()
-        except RUN_ERRORS as error:
-            evidence = getattr(error, "evidence", None)
-            why = f"{type(error).__name__}: {error}" + (f" {str(evidence)[:2000]}" if evidence else "")
-            found = {"checks": [trouble(why)], "facts": {}}
-    return {
-        "case": name,
-        "said": description,
-        "seconds": round(time.monotonic() - began, 1),
-        "condition": watch.condition.as_dict(),
-        **found,
-    }
+    return [judge.restored(whole)], facts

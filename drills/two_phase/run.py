@@ -22,6 +22,7 @@ from typing import Any
 import pymysql
 
 from drills.errors import DrillError
+from drills.paths import REPORTS
 from drills.two_phase import clients, contents, kill_points, load, mutants, recovery, report
 from drills.two_phase.binlog import scan
 from drills.two_phase.clients import CommitProgress
@@ -34,12 +35,10 @@ from harness.hosts import Hosts
 from harness.machine import Watch
 from harness.progress import log_progress
 from harness.side_server import Server, running
-from lab.config import CHECKOUT
 from lab.errors import LabError
 
 ROUNDS = 50
-RESULTS = CHECKOUT / "build" / "drill"
-KEPT = RESULTS / report.SCENARIO
+KEPT = REPORTS / report.SCENARIO
 """Evidence of a failed round: the binlog files that it replayed, and the server's error log."""
 BROKEN = ("differences", "left_wrong", "beyond", "released")
 
@@ -55,10 +54,10 @@ def run(hosts: Hosts, rounds: int, seed: int, *, round_seed: int | None = None, 
     """
     log_progress(f"{report.SCENARIO}: {rounds} rounds, seed {seed}" + (f", with the mutant {mutant}" if mutant else ""))
     found = drill(hosts, instants(rounds, seed, round_seed), seed, mutant=mutant)
-    report.write(found, RESULTS)
+    report.write(found, REPORTS)
     for one in found["checks"]:
         log_progress(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
-    log_progress(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
+    log_progress(f"{found['verdict']}; written: {REPORTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 
@@ -78,7 +77,7 @@ def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = 
     shutil.rmtree(KEPT, ignore_errors=True)
     for name in ("report.json", "report.html"):
         # Remove the previous drill's report, so that it is not mistaken for this one's.
-        (RESULTS / name).unlink(missing_ok=True)
+        (REPORTS / name).unlink(missing_ok=True)
     began_at = time.time()
     switch = sys.getswitchinterval()
     sys.setswitchinterval(_SWITCH)

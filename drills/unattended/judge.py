@@ -1,11 +1,11 @@
-"""Checks of the unattended drills. Pure. A check is {name, holds, said}, as in ``comeback/judge.py``."""
+"""Checks of the unattended drills. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 
 ROWS = "rows"
 TITLES = {
@@ -45,13 +45,3 @@ def rows(found: Mapping[str, Any]) -> Check:
             if server[what]["count"]:
                 wrong.append(f"{server['name']}: {server[what]['count']} {what}")
     return check("rows", wrong, f"{acknowledged} acknowledged, none missing", seen=acknowledged > 0)
-
-
-def passed(one: Mapping[str, Any]) -> bool:
-    return bool(one["checks"]) and all(found["holds"] is True for found in one["checks"])
-
-
-def log_checks(one: Mapping[str, Any], log: Callable[[str], None]) -> None:
-    """Log one line per check."""
-    for found in one["checks"]:
-        log(f"{one['case']}: {'ok  ' if found['holds'] else 'FAIL'} {found['name']}: {found['said'][:400]}")

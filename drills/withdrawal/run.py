@@ -17,12 +17,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 
-from drills.comeback.judge import Check, check
 from drills.comeback.stage import Stage
-from drills.distance import mutants
+from drills.core import service_mutant
+from drills.core.checks import Check, check
+from drills.core.rounds import run_case, write_report
 from drills.errors import DrillError
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from drills.withdrawal import incident
 from drills.withdrawal.incident import CASES, TABLE, Case
 from harness import keeper
@@ -45,11 +45,11 @@ TITLES = {
 }
 MUTANTS = {
     # The returning primary trusts the proof.
-    "evidence_ignored": mutants.Mutant(
+    "evidence_ignored": service_mutant.Mutant(
         NAME, "withdrawn", keeper.UNIT, "rejoin/withdraw.py", "if not found.acknowledged:", "if found:"
     )
 }
-_PLACE = RESULTS / NAME
+_PLACE = REPORTS / NAME
 _CONFIG = PurePosixPath("/etc/lossless-mysql-ha/manager.json")
 _HOOK_LOG = "/var/lib/lossless-mysql-ha-manager/drill-hook.log"
 _NOTICED_WITHIN = 20.0
@@ -201,7 +201,7 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str) -> int:
     with contextlib.ExitStack() as stack:
         port = stack.enter_context(_with_hook(cluster))
         if mutant:
-            stack.enter_context(mutants.installed(cluster, MUTANTS[mutant]))
+            stack.enter_context(service_mutant.installed(cluster, MUTANTS[mutant]))
         cluster.repair()
         rounds = [
             run_case(name, functools.partial(_run_round, cluster, CASES[name], port), TITLES) for name in names or CASES

@@ -7,7 +7,7 @@ import time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.proof import PROVEN
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.read_replicas.stage import eventually
 from drills.unattended import judge
 from drills.witness.stage import Stage

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, WITNESS_FULL
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.read_replicas.stage import eventually
 from drills.unattended import judge
 from drills.witness.cases import HEALTHY_WITHIN, PAUSE_BOUND

@@ -10,10 +10,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from drills.comeback.judge import Check
+from drills.core.checks import Check
+from drills.core.rounds import run_case, write_report
 from drills.ledger import check_ledger
-from drills.rounds import run_case, write_report
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from drills.unattended.judge import rows
 from drills.witness import cases, disk_full, torn
 from drills.witness.stage import Options, Stage
@@ -54,11 +54,11 @@ def run(cluster: Cluster, name: str, layouts: Sequence[str], cuts: int, seed: in
     """
     drill, began_at, version = DRILLS[name], time.time(), cluster.primary().version
     manager.expect_deployed(cluster)
-    shutil.rmtree(RESULTS / name, ignore_errors=True)
+    shutil.rmtree(REPORTS / name, ignore_errors=True)
     log_progress(f"{name}: seed {seed}")
     one = functools.partial(_case, cluster, drill, Options(cuts, seed, mutant))
     rounds = [
-        run_case(layout, functools.partial(one, layout, RESULTS / name / layout), cases.TITLES)
+        run_case(layout, functools.partial(one, layout, REPORTS / name / layout), cases.TITLES)
         for layout in layouts or drill.layouts
     ]
     return write_report(

@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.executed 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import orders
 
-from drills.comeback.judge import Check, check
+from drills.core.checks import Check, check
 from drills.unattended import judge
 from drills.witness import slow_disk
 from drills.witness.cases import HEALTHY_WITHIN

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from drills.registry import DRILLS
 from lab import config, distance, engine, faults, geography, hosts, inventory, layouts, network, router
 from lab.distance import delay_line, links, netem, queueing
 from lab.distance.delay_line import Packet, Schedule
@@ -104,18 +105,21 @@ def test_every_layout_fits_the_same_lab(tmp_path: Path, layout: str, servers: st
 
 
 @pytest.mark.parametrize(
-    ("arguments", "layout"),
+    ("drill", "layout"),
     [
-        ("SCENARIO=zone_lost", "three_zones"),
-        ("SCENARIO=city_lost", "three_cities"),
-        ("SCENARIO=two_cities", "two_cities"),
+        ("zone_lost", "three_zones"),
+        ("city_lost", "three_cities"),
+        ("two_cities", "two_cities"),
     ],
 )
-def test_make_selects_the_layout_and_its_inventory(arguments: str, layout: str) -> None:
+def test_drill_selects_the_layout_and_its_inventory(drill: str, layout: str) -> None:
     show = "show: ; @printenv LAB_LAYOUT ANSIBLE_INVENTORY"
     make = ["env", "-i", f"PATH={os.environ['PATH']}", "make", "-s", "-C", str(config.CHECKOUT), "--eval", show]
-    shown = run([*make, "show", arguments], timeout=30, hint="").split()
-    assert shown == [layout, str(config.load({"LAB_LAYOUT": layout}).inventory)]
+    chosen = DRILLS[drill].environment({"LAB_LAYOUT": "two_cities"})
+    shown = run([*make, "show", f"LAB_LAYOUT={chosen['LAB_LAYOUT']}"], timeout=30, hint="").split()
+    assert (
+        shown == [layout, chosen["ANSIBLE_INVENTORY"]] == [layout, str(config.load({"LAB_LAYOUT": layout}).inventory)]
+    )
 
 
 def test_each_direction_gets_half_the_round_trip_and_the_whole_loss(tmp_path: Path) -> None:

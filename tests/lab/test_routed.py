@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from drills.registry import DRILLS
 from lab import bridges, config, engine, faults, hosts, inventory, network, router
 from lab.errors import LabError
 from lab.network import Addresses
@@ -83,9 +84,10 @@ def test_make_and_the_lab_agree_on_the_inventory(variables: dict[str, str]) -> N
 
 @pytest.mark.parametrize(("scenario", "companion"), [("routed_crash", "routed"), ("read_replicas", "replicas")])
 def test_routed_drill_gets_a_companion_lab(scenario: str, companion: str) -> None:
+    chosen = {"LAB_COMPANION": DRILLS[scenario].environment({})["LAB_COMPANION"]}
     expected = config.load({}).companion(companion)
-    assert exported("ANSIBLE_INVENTORY", {"SCENARIO": scenario}) == str(expected.inventory)
-    assert config.load({"LAB_COMPANION": exported("LAB_COMPANION", {"SCENARIO": scenario})}) == expected
+    assert exported("ANSIBLE_INVENTORY", chosen) == str(expected.inventory)
+    assert config.load({"LAB_COMPANION": exported("LAB_COMPANION", chosen)}) == expected
 
 
 def exported(name: str, variables: dict[str, str]) -> str:

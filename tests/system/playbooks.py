@@ -12,6 +12,7 @@ from pathlib import Path
 
 import yaml
 
+from harness.playbooks import last_failure as end
 from lab import config
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -118,16 +119,6 @@ def on_host(host: str, *command: str) -> str:
     done = run("python", "-m", "lab", "exec", host, "--", "sh", "-c", f"{inner} 2>/dev/null || true", seconds=60)
     assert done.returncode == 0, done.stdout
     return done.stdout
-
-
-def end(output: str) -> str:
-    """Return the last failed task with its failures, for a failure message; without one, the tail of the output."""
-    for task in reversed(re.split(r"^(?=TASK \[|RUNNING HANDLER \[|PLAY )", output, flags=re.MULTILINE)):
-        results = re.split(r"^(?=(?:ok|changed|skipping|fatal|failed): \[)", task, flags=re.MULTILINE)
-        failures = [each for each in results if each.startswith(("fatal", "failed")) and "...ignoring" not in each]
-        if failures:
-            return "\n".join([task.splitlines()[0].rstrip("* "), *(each.strip()[:6000] for each in failures)])
-    return output[-6000:]
 
 
 def secrets() -> list[str]:

@@ -9,7 +9,7 @@ import pytest
 
 from drills.disaster import run
 from drills.disaster.mutants import MUTANTS
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from harness import innodb_cluster
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
@@ -23,7 +23,7 @@ RUNS = [
 @pytest.mark.parametrize(("scenario", "case", "mutant"), RUNS)
 def test_drill_passes_and_its_mutant_fails_its_check(scenario, case, mutant):
     status = run.run(scenario, [case] if case else [], 7, mutant)
-    report = json.loads((RESULTS / "report.json").read_text())
+    report = json.loads((REPORTS / "report.json").read_text())
     failed = [each["name"] for each in report["checks"] if not each["holds"]]
     assert (status, failed) == ((1, [MUTANTS[mutant].check]) if mutant else (0, [])), report["reasons"]
     if case == run.GROUP_CASE:

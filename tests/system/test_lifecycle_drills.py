@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from drills.lifecycle import run
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from lab import config
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
 def test_drill_passes(scenario):
     if scenario == "major_upgrade" and not config.load().next_mysqld:
         pytest.skip("needs LAB_MYSQLD and LAB_NEXT_MYSQLD")
-    assert run.run(scenario, (), 7) == 0, json.loads((RESULTS / "report.json").read_text())["reasons"]
+    assert run.run(scenario, (), 7) == 0, json.loads((REPORTS / "report.json").read_text())["reasons"]
 
 
 def test_journey_passes():

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from drills.two_phase.run import RESULTS
+from drills.paths import REPORTS
 from drills.witness import run, torn
 from lab.config import CHECKOUT
 
@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 def drill(*variables):
     status = subprocess.run(["make", "drill", *variables], cwd=CHECKOUT, check=False).returncode
-    return status, json.loads((RESULTS / "report.json").read_text())
+    return status, json.loads((REPORTS / "report.json").read_text())
 
 
 @pytest.mark.parametrize("scenario", run.DRILLS)

@@ -16,6 +16,8 @@ from typing import Optional, Union
 
 import pytest
 
+from drills.registry import DRILLS
+
 ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
 DOCS = ROOT / "docs"
@@ -418,15 +420,6 @@ def scenarios() -> set[str]:
     return found
 
 
-def lab_drills() -> set[str]:
-    """Return the lab-only drills, which need no playbook."""
-    found = re.search(r"^OWN_DRILLS := (.+)$", text_of("Makefile"), re.MULTILINE)
-    matrix = re.findall(r"^ {8}\"([a-z_]+)\",\n {8}\d+,$", text_of("drills/scenarios.py"), re.MULTILINE)
-    assert found, "the Makefile does not name its drills"
-    assert matrix, "found no scenarios in drills/scenarios.py"
-    return {*found[1].split(), *matrix}
-
-
 def test_every_drill_has_a_row_in_the_runbook() -> None:
     compare("drills", scenarios(), first_column("docs/runbook.md", "Drills"), "docs/runbook.md")
 
@@ -434,4 +427,4 @@ def test_every_drill_has_a_row_in_the_runbook() -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_no_page_names_a_drill_that_does_not_exist(page: str) -> None:
     for name in re.findall(r"(?:SCENARIO|drill_scenario)=([a-z_]+)", text_of(page)):
-        assert name in scenarios() | lab_drills(), f"{page}: there is no drill {name}"
+        assert name in {*DRILLS, *DRILLS["matrix"].cases}, f"{page}: there is no drill {name}"

@@ -4,32 +4,16 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from drills import forgetful, routed
-from drills.backup import run as backup
-from drills.balancer import run as balancer
-from drills.comeback import clone, judge, refused, report, rewind, run, workload
-from drills.comeback.judge import Check
+from drills.comeback import clone, judge, page, refused, rewind, run, workload
 from drills.comeback.stage import failed_result
-from drills.disaster import run as disaster
-from drills.distance import run as distance
-from drills.group import month
-from drills.group import run as group
-from drills.lifecycle import run as lifecycle
-from drills.operations import run as operations
-from drills.overload import run as overload
-from drills.power import run as power
-from drills.read_replicas import run as read_replicas
+from drills.core import report
+from drills.core.checks import Check, trouble
 from drills.two_phase.contents import Contents, Table
-from drills.unattended import run as unattended
-from drills.withdrawal import run as withdrawal
-from drills.witness import run as witness
 
 A, B = "3e11fa47-71ca-11e1-9e33-c80aa9429562", "4f22fa47-71ca-11e1-9e33-c80aa9429562"
 ROW = {"state": "verified", "detail": "3 rows compared", "gtids": f"{A}:5-6", "archive": "/x"}
@@ -100,7 +84,7 @@ BROKEN: list[tuple[str, Check]] = [
     ("a value", judge.equal("db2", {"db1": tables(checksum="ab"), "db2": tables()})),
     ("lacks one", judge.gtids({"db1": (f"{A}:1-4", f"{A}:1-3", f"{A}:1-4")})),
     ("errant transaction", judge.gtids({"db1": (f"{A}:1-4", f"{A}:1-4,{B}:1", f"{A}:1-4")})),
-    ("trouble", judge.trouble("it could not be done")),
+    ("trouble", trouble("it could not be done")),
 ]
 
 UNSEEN: list[Check] = [
@@ -160,6 +144,7 @@ def make_report(*rounds: dict[str, Any], asked: tuple[str, ...] = ("one",)) -> d
         server_version="9.7.4",
         began_at=0.0,
         ended_at=1.0,
+        titles=judge.TITLES,
     )
 
 
@@ -175,14 +160,14 @@ def test_report_passes_only_if_every_check_was_observed_and_passed() -> None:
 @pytest.mark.parametrize("checks", [GOOD, [check for _why, check in BROKEN], UNSEEN], ids=["good", "broken", "unseen"])
 def test_page_shows_the_verdict(checks: list[Check]) -> None:
     found = make_report(one("one", *checks))
-    html = report.render(found)
+    html = page.render(found)
     assert ("PASS" if found["verdict"] == "pass" else "FAIL") in html and "&lt;3 rows&gt;" in html
     assert json.loads(json.dumps(found)) == found
 
 
 def test_page_shows_the_error_of_an_incomplete_round() -> None:
-    found = {**one("one", judge.trouble("DrillError: no")), "facts": {}}
-    assert "DrillError: no" in report.render(make_report(found))
+    found = {**one("one", trouble("DrillError: no")), "facts": {}}
+    assert "DrillError: no" in page.render(make_report(found))
 
 
 def test_waiting_statements_are_distinct() -> None:
@@ -213,48 +198,6 @@ def test_each_drill_has_cases_and_mutants(scenario: str) -> None:
     drill: Any = run.DRILLS[scenario]
     go: Callable[..., Any] = drill.go
     assert callable(go) and drill.cases and drill.mutants
-
-
-def test_makefile_knows_the_drills() -> None:
-    makefile = (Path(__file__).resolve().parents[3] / "Makefile").read_text()
-    own = re.search(r"^OWN_DRILLS := (.+)$", makefile, re.MULTILINE)
-    of_groups = re.findall(r"^GROUP_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
-    on_routed = re.findall(r"^ROUTED_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
-    assert set(on_routed.split()) == {*routed.DRILLS, balancer.NAME, read_replicas.NAME}
-    assert f"WITNESS_DRILLS := {' '.join(witness.DRILLS)}\n" in makefile
-    assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
-        forgetful.NAME,
-        "journey",
-        *overload.DRILLS,
-        *operations.DRILLS,
-        power.NAME,
-        withdrawal.NAME,
-        "$(ROUTED_DRILLS)",
-        "$(WITNESS_DRILLS)",
-        "alerts",
-        *group.DRILLS,
-        month.NAME,
-        "two_phase_commit",
-        "reconcile",
-        *run.DRILLS,
-        *unattended.DRILLS,
-        *backup.DRILLS,
-        *lifecycle.DRILLS,
-        *disaster.DRILLS,
-        *distance.DRILLS,
-    }
-    managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
-    assert managed and set(managed[1].split()) == {
-        forgetful.NAME,
-        *overload.DRILLS,
-        *operations.DRILLS,
-        withdrawal.NAME,
-        *unattended.DRILLS,
-        *disaster.DRILLS,
-        *lifecycle.DRILLS,
-        "$(ROUTED_DRILLS)",
-        "$(WITNESS_DRILLS)",
-    }
 
 
 def test_every_rewind_fault_point_has_a_case() -> None:

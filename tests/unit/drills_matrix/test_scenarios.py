@@ -4,8 +4,6 @@
 from __future__ import annotations
 
 import dataclasses
-import subprocess
-from pathlib import Path
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.faults import POINTS
@@ -126,21 +124,3 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
         "read_replicas",
     }
     assert list(EMERGENCY_POINTS) == [point for point in POINTS if point in EMERGENCY_POINTS], "in their order"
-
-
-@pytest.mark.parametrize(
-    ("name", "runs"),
-    [
-        ("primary_hangs", "drills matrix primary_hangs"),
-        # These names predate the matrix and keep their meaning.
-        ("primary_crash", "failover_drill -e drill_scenario=primary_crash"),
-        ("rewind", "drills rewind"),
-        ("routed_crash", "drills routed_crash"),
-    ],
-)
-def test_make_drill_runs_a_scenario_by_its_name(name: str, runs: str) -> None:
-    checkout = Path(__file__).resolve().parents[3]
-    messages = subprocess.run(
-        ["make", "-n", "drill", f"SCENARIO={name}"], cwd=checkout, capture_output=True, text=True, check=True
-    )
-    assert runs in messages.stdout

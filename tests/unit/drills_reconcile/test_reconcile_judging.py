@@ -25,8 +25,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.find
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, confirmation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import ColumnFacts
 
-from drills.comeback import report as reporting
-from drills.comeback.judge import Check
+from drills import paths
+from drills.core import report as reporting
+from drills.core.checks import Check
 from drills.errors import DrillError
 from drills.reconcile import cases, judge, mutants, page, plants, tables, writers
 from drills.reconcile.run import AFTERWARDS
@@ -377,7 +378,7 @@ def test_report_is_built_and_rendered_as_a_page(tmp_path: Path) -> None:
     )
     assert found["verdict"] == "fail" and found["reasons"][0].startswith("afterwards, restored: ")
     assert found["delay"] == 3 and "clean" in found["not_run"]
-    reporting.write(found, tmp_path, page.render)
+    paths.write(tmp_path, found, page.render(found))
     assert json.loads((tmp_path / "report.json").read_text())["verdict"] == "fail"
     shown = (tmp_path / "report.html").read_text()
     assert "&lt;UPDATE&gt;" in shown and "<UPDATE>" not in shown and "Consistency check: planted differences" in shown

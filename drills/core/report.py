@@ -1,7 +1,7 @@
-"""The report of a drill: build/drill/report.json, and report.html from it. Pure but for ``write``.
+"""The report of a drill: build/drill/report.json. Pure.
 
 verdict             pass or fail
-scenario            rewind, rewind_refused, clone_rejoin or reconcile; description
+scenario            its name; description
 rounds              [{case, said, seconds, checks [{name, holds, said}], facts {...}, condition}]; said is a message
 checks              [{name, title, holds, said}] over all rounds: False if one failed, None if one observed nothing
 reasons             messages of the checks that did not pass
@@ -11,13 +11,9 @@ mutant, server_version, conditions, began_at, ended_at, and the drill's other op
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from drills import paths
-from drills.comeback import judge
-from drills.comeback.page import render
 from harness.machine import Condition, summary
 
 
@@ -33,12 +29,12 @@ def document(
     server_version: str,
     began_at: float,
     ended_at: float,
-    titles: Mapping[str, str] | None = None,
+    titles: Mapping[str, str],
 ) -> dict[str, Any]:
     """Return the complete report.
 
     :param settings: the drill's other options.
-    :param titles: the check titles in display order; by default those of the rejoin drills.
+    :param titles: the check titles in display order.
     """
     broken = [
         f"{one['case']}, {found['name']}: {found['said']}"
@@ -53,7 +49,7 @@ def document(
         "description": description,
         "verdict": "pass" if rounds and not broken else "fail",
         "rounds": [dict(one) for one in rounds],
-        "checks": _over_all(rounds, titles or judge.TITLES),
+        "checks": _over_all(rounds, titles),
         "reasons": broken or ([] if rounds else ["nothing was run"]),
         "not_run": [name for name in all_cases if name not in asked],
         **settings,
@@ -79,7 +75,3 @@ def _over_all(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str]) ->
         )
         found.append({"name": name, "title": title, "holds": holds, "said": message})
     return found
-
-
-def write(report: Mapping[str, Any], directory: Path, shown: Callable[[Mapping[str, Any]], str] = render) -> None:
-    paths.write(directory, report, shown(report))

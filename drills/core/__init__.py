@@ -1,0 +1,1 @@
+"""What all drills share: their declaration, checks, rounds, reports and mutants."""
