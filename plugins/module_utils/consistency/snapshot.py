@@ -7,9 +7,6 @@ there too, and the applier is restarted. Both snapshots contain the same transac
 difference. The replica keeps receiving and acknowledging throughout. The applier of a group member cannot be stopped,
 so there the primary's commits stay blocked until the member has caught up and opened its snapshot.
 
-The global read lock is requested with a short timeout: it would wait for a long-running statement on the primary, and
-all writes block while it waits.
-
 A transaction holds a metadata lock on every table that it has read. DDL waits for that lock, and the application's
 reads and writes and the replica's applier queue behind the DDL. The check therefore rolls back to a savepoint after
 each chunk, which releases the metadata locks but keeps the snapshot (as mysqldump does; observed on 9.7). Reading a
@@ -26,26 +23,19 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..replication import repoint
 from ..server.executed import executed, wait_executed
+from ..server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ..server.session import Session, StatementFailed
 from ..server.state import ON
 from . import signals
 from .redaction import redact
 
-LOCK_TIMEOUT = 2
-"""Seconds that each attempt to take the lock waits for running statements (``lock_wait_timeout``)."""
-_LOCK_PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0)
-_LOCK_REFUSED = 1205
+_LOCK_POLICY = LockPolicy(attempts=5, long_statement=1, alternative="mode whole")
 _DENIED = 1227
 """ER_SPECIFIC_ACCESS_DENIED_ERROR: a privilege is missing, and the statement had no effect."""
-_LONG_STATEMENTS = (
-    "SELECT COUNT(*) AS number FROM performance_schema.processlist WHERE COMMAND IN ('Query', 'Execute') AND TIME >= 1"
-    " AND ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler')"
-)
 _TABLES = (
     "SELECT NAME AS name, TABLE_ID AS id FROM information_schema.INNODB_TABLES"
     " WHERE NAME NOT LIKE 'mysql/%' AND NAME NOT LIKE 'sys/%'"
 )
-_SNAPSHOT = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 _POLL_EVERY = 0.05
 _RESTART_TIMEOUT = 120.0
 _RESTART_EVERY = 1.0
@@ -128,16 +118,17 @@ def at_one_gtid(
                 primary, replica_admin, statement=statement, catch_up=catch_up, clock=clock, sleep=sleep
             ) as ran:
                 replica_tables = _innodb_tables(replica, statement)
-                gtids = _open(primary, primary_admin, statement, sleep)
+                with commits_blocked(primary_admin, _LOCK_POLICY, statement, sleep):
+                    gtids = _open(primary, primary_admin, statement)
                 _apply_until(replica_admin(), gtids, statement, catch_up, clock, sleep, ran=ran)
-                replica.execute(_SNAPSHOT, within=statement)
+                replica.execute(START_SNAPSHOT, within=statement)
                 _verify_applier_stayed_stopped(replica_admin(), gtids, statement)
         for session in (primary, replica):
             session.execute("SAVEPOINT nothing_read", within=statement)
         yield Snapshots(gtids, ((primary, primary_tables), (replica, replica_tables)), statement)
     finally:
         for session in (primary, replica):
-            _release(session, "ROLLBACK", statement)
+            release_lock(session, "ROLLBACK", statement)
 
 
 @contextmanager
@@ -233,11 +224,13 @@ def _open_in_group(
     primary: Session, member: Session, admin: Session, statement: float, catch_up: float, sleep: Callable[[float], None]
 ) -> str:
     """Open both snapshots while the primary's commits are blocked; return their GTID set."""
-
-    def open_on_member(gtids: str) -> None:
+    if not wait_executed(member, executed(primary, within=statement), timeout=catch_up, statement=statement):
+        raise _lagging_error(member.name, f"the primary's transactions within {catch_up:g} s")
+    with commits_blocked(admin, _LOCK_POLICY, statement, sleep):
+        gtids = _open(primary, admin, statement)
         if not wait_executed(member, gtids, timeout=LOCK_TIMEOUT, statement=statement):
             raise _lagging_error(member.name, f"the primary's last transactions within {LOCK_TIMEOUT} s")
-        member.execute(_SNAPSHOT, within=statement)
+        member.execute(START_SNAPSHOT, within=statement)
         if moved := GtidSet.parse(executed(member, within=statement)) - GtidSet.parse(gtids):
             raise HaError(
                 "replica_moved",
@@ -245,53 +238,13 @@ def _open_in_group(
                 evidence={"member": member.name, "gtids": str(moved)},
                 next_step="Check whether the primary has changed, then run the check again.",
             )
-
-    if not wait_executed(member, executed(primary, within=statement), timeout=catch_up, statement=statement):
-        raise _lagging_error(member.name, f"the primary's transactions within {catch_up:g} s")
-    return _open(primary, admin, statement, sleep, open_on_member)
+    return gtids
 
 
-def _open(
-    primary: Session,
-    admin: Session,
-    statement: float,
-    sleep: Callable[[float], None],
-    while_blocked: Callable[[str], None] = lambda _gtids: None,
-) -> str:
-    """Open the primary's snapshot while commits are blocked; return its GTID set."""
-    admin.execute(f"SET SESSION lock_wait_timeout = {LOCK_TIMEOUT}", within=statement)
-    for pause in _LOCK_PAUSES:
-        sleep(pause)
-        # The lock would wait for a long statement, and all writers for the lock. Readers of the same table would then
-        # wait until the statement ends, even after the lock request has timed out.
-        if int(admin.one(_LONG_STATEMENTS, within=statement)["number"]):
-            continue
-        try:
-            admin.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_TIMEOUT + statement)
-            primary.execute(_SNAPSHOT, within=statement)
-            gtids = executed(admin, within=statement)
-            while_blocked(gtids)
-            return gtids
-        except StatementFailed as error:
-            if error.errno != _LOCK_REFUSED:
-                raise
-        finally:
-            # Also after a timeout: the session keeps those component locks that it did acquire (observed on 9.7).
-            _release(admin, "UNLOCK TABLES", statement)
-    raise HaError(
-        "snapshot_not_locked",
-        f"cannot take a snapshot on {admin.name}: long-running statements prevented FLUSH TABLES WITH READ LOCK",
-        evidence={"member": admin.name, "attempts": len(_LOCK_PAUSES), "patience": LOCK_TIMEOUT},
-        next_step="Run the check again when SHOW PROCESSLIST shows no long-running statement, or use mode whole.",
-    )
-
-
-def _release(session: Session, sql: str, statement: float) -> None:
-    try:
-        if session.usable:
-            session.execute(sql, within=statement)
-    except HaError:
-        session.close()  # the server releases the locks of a closed connection
+def _open(primary: Session, admin: Session, statement: float) -> str:
+    """Open the primary's snapshot, and return its GTID set. Commits must be blocked."""
+    primary.execute(START_SNAPSHOT, within=statement)
+    return executed(admin, within=statement)
 
 
 def _apply_until(

@@ -279,7 +279,7 @@ class Sim(Batches):
             return [{"server_uuid": node.uuid, "executed": node.executed}]
         if "gtid_executed" in sql:
             return [{"gtids": node.executed}]
-        if "performance_schema.processlist" in sql:
+        if "PROCESSLIST_TIME >= 1" in sql:
             node.long_statements -= 1
             return [{"number": int(node.long_statements >= 0)}]
         if "INNODB_TABLES" in sql:

@@ -20,6 +20,7 @@ from ...errors import HaError
 from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.deadline import StallTimeout
+from ...server.read_lock import release_lock
 from ...server.session import Session, get_dialect
 from ...units import format_progress, format_size
 from .. import definitions
@@ -29,7 +30,7 @@ from ..manifest import File, Table
 from . import dump_accounts_and_programs, dump_definitions, fallback_dump, finalize, mydumper_release, table_checksums
 from .backup_job import BackupJob, BackupResult
 from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
-from .snapshot import BackupLock, Snapshot, backup_lock, open_together, release_lock
+from .snapshot import BackupLock, Snapshot, backup_lock, open_together
 from .tool_process import ToolProcess
 
 DUMP = "dump"

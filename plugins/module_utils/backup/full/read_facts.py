@@ -15,6 +15,7 @@ from ...clone.facts import read_clone_facts, server_uuid_of
 from ...errors import HaError
 from ...refusal import Reason
 from ...server.executed import wait_executed
+from ...server.read_lock import CLIENT_THREADS
 from ...server.session import Session
 from ...server.state import Observation
 from ...topology.diagnose import primary_of_record
@@ -26,7 +27,6 @@ from ..manifest import CLONE
 from ..programs import program_of
 from ..repository import FULL, Repository, shared
 from .plan import PROGRAMS, BackupHost, Program, SourceFacts
-from .snapshot import CLIENT_THREADS
 
 _RUNNING_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"

@@ -4,9 +4,6 @@
 No tool reports the GTID set of its dump on all MySQL versions, and on some versions the tools let DDL through. So
 commits are blocked briefly (FLUSH TABLES WITH READ LOCK) until the tool and our sessions have opened their snapshots,
 and DDL is blocked until the end (LOCK INSTANCE FOR BACKUP).
-
-The global read lock is requested with a short timeout, and not while a long statement runs: the lock would wait for
-that statement, and all writers would wait for the lock.
 """
 
 from __future__ import annotations
@@ -18,23 +15,15 @@ from typing import Callable, Iterator, NamedTuple, Optional, Protocol, Sequence
 from ...errors import HaError
 from ...gtid import GtidSet
 from ...server import processlist_query, xa
+from ...server.executed import executed
+from ...server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ...server.session import Session, StatementFailed
 
-LOCK_WAIT_TIMEOUT = 2
-"""Seconds that each attempt waits for a lock (``lock_wait_timeout``)."""
-PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
+_LOCK_POLICY = LockPolicy(attempts=6, long_statement=2, alternative="the method clone")
 _ER_LOCK_WAIT_TIMEOUT = 1205
 _OPENED_WITHIN = 10.0
 _POLL_INTERVAL = 0.12
 """InnoDB refreshes INNODB_TRX only if it has not been read for 0.1 s."""
-# An applier thread shows the user who started it, at least up to 8.0.33.
-CLIENT_THREADS = (
-    "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
-)
-_LONG_STATEMENTS = (
-    "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
-    f" AND {CLIENT_THREADS} AND PROCESSLIST_TIME >= 2"
-)
 # The _pid attribute identifies the tool's connections. One that is still in START TRANSACTION has no snapshot yet.
 _OPENED = """SELECT COUNT(DISTINCT t.PROCESSLIST_ID) AS number
     FROM performance_schema.session_connect_attrs a
@@ -114,9 +103,9 @@ def backup_lock(session: Session, *, within: float) -> Iterator[BackupLock]:
 
     :raises HaError: ``ddl_at_work``.
     """
-    session.execute(f"SET SESSION lock_wait_timeout = {LOCK_WAIT_TIMEOUT}", within=within)
+    session.execute(f"SET SESSION lock_wait_timeout = {LOCK_TIMEOUT}", within=within)
     try:
-        session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_WAIT_TIMEOUT + within)
+        session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_TIMEOUT + within)
     except StatementFailed as error:
         if error.errno != _ER_LOCK_WAIT_TIMEOUT:
             raise
@@ -146,35 +135,13 @@ def open_together(
     :param user: the account that the tool logs in as.
     :raises HaError: ``snapshot_not_locked``, ``snapshot_not_seen``.
     """
-    locker.execute(f"SET SESSION lock_wait_timeout = {LOCK_WAIT_TIMEOUT}", within=within)
-    for pause in PAUSES:
-        sleep(pause)
-        if int(locker.one(_LONG_STATEMENTS, within=within)["number"]):
-            continue
-        try:
-            locker.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_WAIT_TIMEOUT + within)
-        except StatementFailed as error:
-            # A failed FLUSH TABLES WITH READ LOCK keeps the locks that it had already acquired.
-            release_lock(locker, "UNLOCK TABLES", within)
-            if error.errno != _ER_LOCK_WAIT_TIMEOUT:
-                raise
-            continue
-        try:
-            for reader in readers:
-                reader.execute("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY", within=within)
-            program.start()
-            _wait_for(locker, program, user, within, sleep)
-            gtids = GtidSet.parse(str(locker.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
-            xids = xa.prepared(locker, within=within)
-            return Snapshot(gtids, None if xids is None else xa.count_changes(locker, xids, within=within))
-        finally:
-            release_lock(locker, "UNLOCK TABLES", within)
-    raise HaError(
-        "snapshot_not_locked",
-        f"{locker.name}: cannot take the global read lock: long-running statements block it",
-        evidence={"member": locker.name, "attempts": len(PAUSES), "patience": LOCK_WAIT_TIMEOUT},
-        next_step="Run the backup again when no long statement is running (SHOW PROCESSLIST), or use the method clone.",
-    )
+    with commits_blocked(locker, _LOCK_POLICY, within, sleep):
+        for reader in readers:
+            reader.execute(START_SNAPSHOT, within=within)
+        program.start()
+        _wait_for(locker, program, user, within, sleep)
+        gtids, xids = GtidSet.parse(executed(locker, within=within)), xa.prepared(locker, within=within)
+        return Snapshot(gtids, None if xids is None else xa.count_changes(locker, xids, within=within))
 
 
 def _wait_for(locker: Session, program: Program, user: str, within: float, sleep: Callable[[float], None]) -> None:
@@ -197,12 +164,3 @@ def _wait_for(locker: Session, program: Program, user: str, within: float, sleep
                 next_step="Run the backup again when the server is less busy. It needs performance_schema, with"
                 " performance_schema_session_connect_attrs_size other than 0.",
             )
-
-
-def release_lock(session: Session, sql: str, within: float) -> None:
-    """Release a lock. If that fails, close the connection, which releases it too."""
-    try:
-        if session.usable:
-            session.execute(sql, within=within)
-    except HaError:
-        session.close()

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Block all commits briefly (FLUSH TABLES WITH READ LOCK), so that snapshots open at a known GTID set."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from typing import Callable, Iterator, NamedTuple
+
+from ..errors import HaError
+from .session import Session, StatementFailed
+
+LOCK_TIMEOUT = 2
+"""Seconds that each attempt waits for a lock (``lock_wait_timeout``)."""
+START_SNAPSHOT = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
+# An applier thread shows the user who started it, at least up to 8.0.33.
+CLIENT_THREADS = (
+    "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
+)
+_LONG_STATEMENTS = (
+    "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
+    f" AND {CLIENT_THREADS} AND PROCESSLIST_TIME >= "
+)
+_PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
+
+
+class LockPolicy(NamedTuple):
+    """``long_statement``: the age in seconds of a statement that postpones the lock. ``alternative``: for the error."""
+
+    attempts: int
+    long_statement: int
+    alternative: str
+
+
+@contextmanager
+def commits_blocked(
+    session: Session, policy: LockPolicy, within: float, sleep: Callable[[float], None]
+) -> Iterator[None]:
+    """Hold the global read lock during the block.
+
+    :raises HaError: ``snapshot_not_locked``.
+    """
+    session.execute(f"SET SESSION lock_wait_timeout = {LOCK_TIMEOUT}", within=within)
+    for pause in _PAUSES[: policy.attempts]:
+        sleep(pause)
+        # The lock would wait for a long statement, and all writers for the lock. Readers of the same table would then
+        # wait until the statement ends, even after the lock request has timed out.
+        if int(session.one(f"{_LONG_STATEMENTS}{policy.long_statement}", within=within)["number"]):
+            continue
+        try:
+            session.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_TIMEOUT + within)
+        except StatementFailed as error:
+            if error.errno != 1205:
+                raise
+        else:
+            yield
+            return
+        finally:
+            # Also after a timeout: the session keeps those component locks that it did acquire (observed on 9.7).
+            release_lock(session, "UNLOCK TABLES", within)
+    raise HaError(
+        "snapshot_not_locked",
+        f"cannot take a snapshot on {session.name}: long-running statements prevented FLUSH TABLES WITH READ LOCK",
+        evidence={"member": session.name, "attempts": policy.attempts, "patience": LOCK_TIMEOUT},
+        next_step=f"Run this again when SHOW PROCESSLIST shows no long-running statement, or use {policy.alternative}.",
+    )
+
+
+def release_lock(session: Session, sql: str, within: float) -> None:
+    """Release a lock. If that fails, close the connection, which releases it too."""
+    try:
+        if session.usable:
+            session.execute(sql, within=within)
+    except HaError:
+        session.close()
