@@ -18,6 +18,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from .. import atomic_json
 from ..errors import HaError
+from ..server.deadline import Deadline
 
 STATUS_FILE = "at_work.json"
 _LOG = "at_work.log"
@@ -50,13 +51,11 @@ def follow_in_background(full: str, work: Work, *, run: str, seconds: float) -> 
     :raises HaError: the backup's own error; ``backup_interrupted`` if it was killed.
     """
     path = os.path.join(full, STATUS_FILE)
-    joined = False
+    status, joined = _read(path), False
     if not run:
-        status = _read(path)
         joined = status.get("result", status.get("error")) is None and _is_running(status)
         run = str(status["run"]) if joined else _start_detached(full, work)
-    deadline = time.monotonic() + seconds
-    while True:
+    for _poll in Deadline(seconds).polls(_POLL_INTERVAL):
         # Check before reading the status: a process that writes its result and exits in between was not killed.
         running = _is_running(_read(path))
         status = _read(path)
@@ -72,9 +71,7 @@ def follow_in_background(full: str, work: Work, *, run: str, seconds: float) -> 
                 evidence={"log": os.path.join(full, _LOG), "last": status.get("line", "")},
                 next_step="Run the backup again; it removes the remains of this one.",
             )
-        if time.monotonic() >= deadline:
-            return BackgroundState(run, str(status["line"]), None, joined)
-        time.sleep(_POLL_INTERVAL)
+    return BackgroundState(run, str(status["line"]), None, joined)
 
 
 def clear_status(full: str) -> None:
@@ -91,20 +88,19 @@ def kill_running(full: str, *, within: float) -> None:
 
     :raises HaError: ``backup_interrupted`` if the process does not exit.
     """
-    path = os.path.join(full, STATUS_FILE)
-    status, deadline = _read(path), time.monotonic() + within
-    while _is_running(status):
-        if time.monotonic() > deadline:
-            raise HaError(
-                "backup_interrupted",
-                f"process {status['pid']} is still running after SIGKILL",
-                evidence={"pid": status["pid"], "last": status.get("line", "")},
-                next_step="It is waiting for disk I/O. Run this again.",
-            )
+    status = _read(os.path.join(full, STATUS_FILE))
+    for _poll in Deadline(within).polls(_POLL_INTERVAL):
+        if not _is_running(status):
+            return
         # Its mysqld and other child processes die with it, and the next backup removes its remains.
         with contextlib.suppress(ProcessLookupError):
             os.kill(int(status["pid"]), signal.SIGKILL)
-        time.sleep(_POLL_INTERVAL)
+    raise HaError(
+        "backup_interrupted",
+        f"process {status['pid']} is still running after SIGKILL",
+        evidence={"pid": status["pid"], "last": status.get("line", "")},
+        next_step="It is waiting for disk I/O. Run this again.",
+    )
 
 
 def _start_detached(full: str, work: Work) -> str:

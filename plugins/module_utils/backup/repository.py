@@ -17,11 +17,11 @@ import contextlib
 import json
 import os
 import stat
-import time
 from typing import Any, Iterator, Optional
 
 from .. import durable_file
 from ..errors import HaError
+from ..server.deadline import Deadline
 
 FORMAT = 1
 IDENTITY = "repository.json"
@@ -91,9 +91,13 @@ class Repository:
         :raises HaError: ``repository_busy``, ``repository_unusable``.
         """
         path = os.path.join(self.directory, area, "lock")
-        deadline = time.monotonic() + timeout
+        deadline = Deadline(timeout)
         try:
-            handle = _acquire_lock(path, deadline)
+            handle = deadline.retry(
+                lambda: durable_file.lock_file(path),
+                _LOCK_POLL_INTERVAL,
+                lambda error: isinstance(error, BlockingIOError),
+            )
         except BlockingIOError as error:
             raise HaError(
                 "repository_busy",
@@ -107,17 +111,6 @@ class Repository:
             yield
         finally:
             os.close(handle)
-
-
-def _acquire_lock(path: str, deadline: float) -> int:
-    """:raises OSError: ``BlockingIOError`` if it is still locked at the deadline."""
-    while True:
-        try:
-            return durable_file.lock_file(path)
-        except BlockingIOError:
-            if time.monotonic() >= deadline:
-                raise
-        time.sleep(_LOCK_POLL_INTERVAL)
 
 
 def shared(directory: str) -> bool:

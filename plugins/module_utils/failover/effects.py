@@ -375,12 +375,9 @@ class LiveEffects:
     def _until_connected(
         self, names: Sequence[str], check: Callable[[Session], object], enough: int
     ) -> dict[str, Optional[HaError]]:
-        deadline = Deadline(CONNECT_SECONDS)
-        while True:
-            outcome = self._on_each(names, check)
-            if list(outcome.values()).count(None) >= enough or deadline.over:
-                return outcome
-            time.sleep(CONNECT_POLL_EVERY)
+        return Deadline(CONNECT_SECONDS).wait_until(
+            lambda: self._on_each(names, check), CONNECT_POLL_EVERY, lambda by: list(by.values()).count(None) >= enough
+        )
 
     def wait_for_clients(self, name: str, k: int) -> None:
         """Wait briefly until the server counts k semi-sync replicas. A receiver reports its connection sooner.

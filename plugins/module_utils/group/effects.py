@@ -82,23 +82,21 @@ class Effects:
         return read.node(self._pool.session(name), within=self._within)
 
     def _until(
-        self, name: str, what: str, condition: Callable[[Node], Optional[Found]], *, working: bool = False
+        self, name: str, awaited: str, condition: Callable[[Node], Optional[Found]], *, working: bool = False
     ) -> Found:
         """Poll the member until ``condition`` returns a true value, and return that value.
 
         :param working: restart the timeout whenever the member has executed more transactions.
         """
-        since, last = time.monotonic(), None
-        while True:
+        deadline, last, errors = Deadline(self._options.stall), None, []
+        for _poll in deadline.polls(_POLL_EVERY):
             node = self._read(name)
-            found = condition(node)
-            if found:
+            if found := condition(node):
                 return found
             if working and node.server.executed != last:
-                since, last = time.monotonic(), node.server.executed
-            if time.monotonic() - since > self._options.stall:
-                raise self._failed(name, f"timed out after {self._options.stall:g} s waiting for {what}", *node.errors)
-            time.sleep(_POLL_EVERY)
+                deadline.restart()
+            last, errors = node.server.executed, list(node.errors)
+        raise self._failed(name, f"timed out after {self._options.stall:g} s waiting for {awaited}", *errors)
 
     def _failed(self, name: str, *messages: str) -> HaError:
         """Build the error of a failed step, including what the server reports only in its error log."""
@@ -295,15 +293,14 @@ class Effects:
     # --- group membership --------------------------------------------------------------------------------------------
     def _change(self, name: str, sql: str, *values: Any) -> None:
         """Execute any plugin statement, including SET, with retries: a busy plugin refuses instead of waiting."""
-        ends = time.monotonic() + _MEMBERSHIP_TIMEOUT
-        while True:
-            try:
-                self._query(name, sql, *values, within=_MEMBERSHIP_TIMEOUT)
-                return
-            except StatementFailed as error:
-                if error.errno not in _BUSY or time.monotonic() > ends:
-                    raise self._failed(name, error.message.partition(": ")[2]) from error
-            time.sleep(5 * _POLL_EVERY)
+        try:
+            Deadline(_MEMBERSHIP_TIMEOUT).retry(
+                lambda: self._query(name, sql, *values, within=_MEMBERSHIP_TIMEOUT),
+                5 * _POLL_EVERY,
+                lambda error: isinstance(error, StatementFailed) and error.errno in _BUSY,
+            )
+        except StatementFailed as error:
+            raise self._failed(name, error.message.partition(": ")[2]) from error
 
     def _stop(self, step: steps.Step) -> None:
         self._change(step.on, "STOP GROUP_REPLICATION")
@@ -366,11 +363,11 @@ class Effects:
         before = self._seen.nodes[step.on]
         self._locks.drop_for_restart(step.on)
         kill(step.unit)
-        ends = time.monotonic() + self._options.restart
-        while (node := self._read_if_up(step.on)) is None or not node.restarted_since(before):
-            if time.monotonic() > ends:
-                raise self._failed(step.on, f"mysqld has not restarted within {self._options.restart:g} s")
-            time.sleep(_POLL_EVERY)
+        node = Deadline(self._options.restart).wait_until(
+            lambda: self._read_if_up(step.on), _POLL_EVERY, lambda seen: seen and seen.restarted_since(before)
+        )
+        if node is None or not node.restarted_since(before):
+            raise self._failed(step.on, f"mysqld has not restarted within {self._options.restart:g} s")
         if missing := before.holds - node.holds:
             raise self._failed(step.on, f"it lacks {missing} after its restart")
         self._locks.take([step.on], 1, wait=int(self._within))

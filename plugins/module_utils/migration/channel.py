@@ -89,16 +89,16 @@ def probe(replica: Session, name: str, source: Member, login: Login) -> None:
     _configure(replica, name, source, login, {})
     try:
         replica.execute(f"START REPLICA IO_THREAD FOR CHANNEL '{name}'", within=WITHIN)
-        deadline = Deadline(_CONNECT_WITHIN)
         # The binlog's name arrives only once the source has accepted the request for it.
-        while not (status := _status(replica, name))["Source_Log_File"]:
-            if status["Last_IO_Error"] or deadline.over:
-                raise HaError(
-                    "receiver_not_connected",
-                    f"{replica.name} cannot replicate from {source.name}: {status['Last_IO_Error'] or 'no response'}",
-                    next_step=f"Open port {source.replication_port} for it, and let {login.user} log in from there.",
-                )
-            time.sleep(POLL_EVERY)
+        status = Deadline(_CONNECT_WITHIN).wait_until(
+            lambda: _status(replica, name), POLL_EVERY, lambda row: row["Source_Log_File"] or row["Last_IO_Error"]
+        )
+        if not status["Source_Log_File"]:
+            raise HaError(
+                "receiver_not_connected",
+                f"{replica.name} cannot replicate from {source.name}: {status['Last_IO_Error'] or 'no response'}",
+                next_step=f"Open port {source.replication_port} for it, and let {login.user} log in from there.",
+            )
     finally:
         detach(replica, name)
 

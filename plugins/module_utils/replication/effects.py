@@ -16,6 +16,7 @@ from ..gtid import GtidSet
 from ..server import applier as applying
 from ..server import schema
 from ..server.applier_progress import StallTimer
+from ..server.deadline import Deadline
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.pool import in_parallel
 from ..server.session import CloneLogin, Row, Session, StatementFailed
@@ -534,16 +535,13 @@ class StepExecutor:
                 raise timeout_error(name, what, "Run again a little later.")
 
     def _until(self, session: Session, holds: Callable[[], bool], code: str, what: str) -> None:
-        ends = time.monotonic() + self._options.connect
-        while not holds():
-            if time.monotonic() > ends:
-                raise HaError(
-                    code,
-                    f"{session.name}: {what}",
-                    evidence={"member": session.name},
-                    next_step="Check that server's error log, then run again.",
-                )
-            time.sleep(repoint.POLL_EVERY)
+        if not Deadline(self._options.connect).wait_until(holds, repoint.POLL_EVERY):
+            raise HaError(
+                code,
+                f"{session.name}: {what}",
+                evidence={"member": session.name},
+                next_step="Check that server's error log, then run again.",
+            )
 
     # --- reading and setting -----------------------------------------------------------------------------------------
     def _status(self, session: Session, name: str) -> str:

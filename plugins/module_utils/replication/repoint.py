@@ -155,11 +155,7 @@ def wait_transaction_end(session: Session, *, within: float) -> Threads:
 
 def _wait(session: Session, holds: Callable[[Threads], bool], deadline: Deadline) -> Threads:
     """Poll the threads until the condition holds or the deadline passes. Return their last state."""
-    while True:
-        threads = read_threads(session, within=deadline.for_polling)
-        if holds(threads) or deadline.over:
-            return threads
-        time.sleep(POLL_EVERY)
+    return deadline.wait_until(lambda: read_threads(session, within=deadline.for_polling), POLL_EVERY, holds)
 
 
 def _until(

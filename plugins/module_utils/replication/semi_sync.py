@@ -8,10 +8,9 @@ so that is refused wherever a client's commit could be waiting.
 
 from __future__ import annotations
 
-import time
-
 from ..errors import HaError
 from ..server import dialect, witness
+from ..server.deadline import Deadline
 from ..server.session import Session, Statement, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
@@ -70,16 +69,15 @@ def _enable_statement(session: Session, k: int, within: float) -> Statement:
 
 
 def _until_active(session: Session, active_within: float, within: float) -> None:
-    ends = time.monotonic() + active_within
-    while status(session, "rpl_semi_sync_source_status", within=within) != "ON":
-        if time.monotonic() > ends:
-            raise HaError(
-                "semi_sync_not_active",
-                f"{session.name}: semi-sync is enabled but did not become active",
-                evidence={"member": session.name},
-                next_step="Check that server's error log, then run again.",
-            )
-        time.sleep(POLL_EVERY)
+    if not Deadline(active_within).wait_until(
+        lambda: status(session, "rpl_semi_sync_source_status", within=within) == "ON", POLL_EVERY
+    ):
+        raise HaError(
+            "semi_sync_not_active",
+            f"{session.name}: semi-sync is enabled but did not become active",
+            evidence={"member": session.name},
+            next_step="Check that server's error log, then run again.",
+        )
 
 
 def source_wait_count(session: Session, *, within: float) -> int:

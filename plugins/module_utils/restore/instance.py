@@ -25,6 +25,7 @@ from ..backup.resources import Activity
 from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
+from ..server.deadline import Deadline
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import LOGIN_FAILED
 
@@ -172,8 +173,7 @@ class RestoredCopy:
         command += [f"--pid-file={self._pid_file}", f"--log-error={self.log}", "--daemonize", *user_option]
         with open(f"{self.log}.early", "wb") as early:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=early, stderr=early, check=False)
-        deadline = time.monotonic() + within
-        while done.returncode == 0:
+        for _poll in () if done.returncode else Deadline(within).polls(_POLL_INTERVAL):
             try:
                 self.session(within=5.0).close()
                 return
@@ -181,9 +181,6 @@ class RestoredCopy:
                 # A clone donor has no account for the operator.
                 if error.kind == LOGIN_FAILED:
                     return
-            if time.monotonic() > deadline:
-                break
-            time.sleep(_POLL_INTERVAL)
         raise HaError(
             "own_server_failed",
             f"cannot start mysqld for the restored copy in {self.directory}",

@@ -7,19 +7,19 @@ gap, or be missed.
 
 from __future__ import annotations
 
-import time
-
 from ..backup import repository_reader
 from ..backup.archiver_activity import is_finalizing
 from ..backup.contents import Contents
 from ..backup.repository import Repository
+from ..server.deadline import Deadline
 
 _POLL_INTERVAL = 0.5
 _MAX_WAIT = 600.0
 
 
 def read(repository: Repository) -> Contents:
-    deadline = time.monotonic() + _MAX_WAIT
-    while is_finalizing(repository, contents := repository_reader.read(repository)) and time.monotonic() < deadline:
-        time.sleep(_POLL_INTERVAL)
-    return contents
+    return Deadline(_MAX_WAIT).wait_until(
+        lambda: repository_reader.read(repository),
+        _POLL_INTERVAL,
+        lambda contents: not is_finalizing(repository, contents),
+    )

@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A deadline shared by several statements. Errors report the total timeout, not the last statement's remainder."""
+"""A deadline shared by several statements or polls. Errors report the total timeout, not the last remainder."""
 
 from __future__ import annotations
 
 import time
-from typing import Callable
+from typing import Callable, Iterator, TypeVar
+
+from ..errors import HaError
+
+Value = TypeVar("Value")
 
 
 class RemainingTime(float):
@@ -52,3 +56,29 @@ class Deadline:
     @property
     def over(self) -> bool:
         return self._clock() >= self._ends
+
+    def restart(self) -> None:
+        self._ends = self._clock() + self._seconds
+
+    def polls(self, every: float) -> Iterator[None]:
+        """Yield at once, and again after each pause until the time is over."""
+        yield
+        while not self.over:
+            time.sleep(every)
+            yield
+
+    def wait_until(self, read: Callable[[], Value], every: float, holds: Callable[[Value], object] = bool) -> Value:
+        """Poll until the value satisfies ``holds`` or the time is over, and return the last value."""
+        while not holds(value := read()) and not self.over:
+            time.sleep(every)
+        return value
+
+    def retry(self, attempt: Callable[[], Value], every: float, is_transient: Callable[[Exception], object]) -> Value:
+        """Repeat an attempt after each transient error. Once the time is over, its error is raised."""
+        while True:
+            try:
+                return attempt()
+            except (HaError, OSError) as error:
+                if self.over or not is_transient(error):
+                    raise
+            time.sleep(every)

@@ -24,6 +24,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from . import account_change, keyring, local_account, restart_loop
+from .deadline import Deadline
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
@@ -190,25 +191,23 @@ def resume(session: Session, *, acknowledge: bool, within: float) -> dict[str, A
         name = get_dialect(session, within=within).semi_sync_variable("rpl_semi_sync_replica_enabled")
         session.execute(f"SET GLOBAL {name} = ON", within=within)
     session.execute("START REPLICA", within=within)
-    ends = time.monotonic() + within
-    while True:
+    receiver, applier = None, None
+    for _poll in Deadline(within).polls(0.2):
         state = read_state(session, within=within)
         receiver, applier = state.receiver, state.applier
         if receiver and applier and receiver.state == ON and applier.state == ON:
             return {"replicating": True, "acknowledging": state.semi_sync.replica_active}
-        if time.monotonic() > ends:
-            raise HaError(
-                "replication_not_back",
-                f"replication did not resume within {within:g} s",
-                evidence={
-                    "receiver": receiver.state if receiver else "none",
-                    "receiver_error": receiver.error if receiver else "",
-                    "applier": applier.state if applier else "none",
-                    "applier_error": applier.error if applier else "",
-                },
-                next_step="Check SHOW REPLICA STATUS on this server and fix it first. No other server was restarted.",
-            )
-        time.sleep(0.2)
+    raise HaError(
+        "replication_not_back",
+        f"replication did not resume within {within:g} s",
+        evidence={
+            "receiver": receiver.state if receiver else "none",
+            "receiver_error": receiver.error if receiver else "",
+            "applier": applier.state if applier else "none",
+            "applier_error": applier.error if applier else "",
+        },
+        next_step="Check SHOW REPLICA STATUS on this server and fix it first. No other server was restarted.",
+    )
 
 
 def online(session: Session, *, within: float) -> dict[str, Any]:
@@ -216,15 +215,12 @@ def online(session: Session, *, within: float) -> dict[str, Any]:
 
     :raises HaError: ``replication_not_back``.
     """
-    ends = time.monotonic() + within
-    while not session.one(_ONLINE, within=within):
-        if time.monotonic() > ends:
-            raise HaError(
-                "replication_not_back",
-                f"the server did not rejoin its replication group within {within:g} s",
-                next_step="Run journalctl -u lossless-mysql-ha-group on that host. No other server was restarted.",
-            )
-        time.sleep(0.2)
+    if not Deadline(within).wait_until(lambda: session.one(_ONLINE, within=within), 0.2):
+        raise HaError(
+            "replication_not_back",
+            f"the server did not rejoin its replication group within {within:g} s",
+            next_step="Run journalctl -u lossless-mysql-ha-group on that host. No other server was restarted.",
+        )
     return {"online": True}
 
 
@@ -239,14 +235,11 @@ def reload_tls(session: Session, *, within: float) -> dict[str, Any]:
 
 def _connect(login: Login, timeout: float) -> Session:
     """Connect to the server, retrying while it starts."""
-    ends = time.monotonic() + timeout
-    while True:
-        try:
-            return Session.connect("this server", "localhost", 0, login, within=5.0)
-        except ConnectFailed as error:
-            if time.monotonic() > ends or restart_loop.MARK in error.message:
-                raise
-            time.sleep(0.2)
+    return Deadline(timeout).retry(
+        lambda: Session.connect("this server", "localhost", 0, login, within=5.0),
+        0.2,
+        lambda error: isinstance(error, ConnectFailed) and restart_loop.MARK not in error.message,
+    )
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:

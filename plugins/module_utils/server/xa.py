@@ -9,10 +9,10 @@ An XID is written as in the binlog, ``X'gtrid',X'bqual',formatID``, which is als
 
 from __future__ import annotations
 
-import time
 from typing import NamedTuple, Optional
 
 from . import client_sessions, processlist_query
+from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 
 UNKNOWN_XID = 1397
@@ -75,13 +75,12 @@ def end_sessions(session: Session, *, within: float) -> list[int]:
 
     :returns: the IDs of those that remain, such as sessions with SYSTEM_USER.
     """
-    deadline = time.monotonic() + within
-    while True:
+    found: list[int] = []
+    for _poll in Deadline(within).polls(_POLL_INTERVAL):
         found = [int(row["id"]) for row in session.query(_CLIENTS, within=within)]
-        outcomes = {client_sessions.end(session, client, within=within) for client in found}
-        if outcomes <= {client_sessions.REFUSED} or time.monotonic() > deadline:
-            return found
-        time.sleep(_POLL_INTERVAL)
+        if {client_sessions.end(session, client, within=within) for client in found} <= {client_sessions.REFUSED}:
+            break
+    return found
 
 
 def roll_back(session: Session, xid: str, *, within: float) -> None:

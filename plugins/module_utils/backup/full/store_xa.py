@@ -11,6 +11,7 @@ from typing import Iterable, Optional
 from ... import durable_file
 from ...errors import HaError
 from ...gtid import GtidSet
+from ...server.deadline import Deadline
 from ...server.xa import Prepared
 from .. import prepared_xa, repository_reader
 from ..archiver_activity import is_finalizing, is_running
@@ -64,15 +65,14 @@ def store(
 
 def _archive_with(repository: Repository, snapshot: GtidSet) -> Optional[Contents]:
     """Return the repository's contents once the snapshot's transactions are archived; None if they are not in time."""
-    deadline = time.monotonic() + _ARCHIVER_TIMEOUT
-    while True:
+    for _poll in Deadline(_ARCHIVER_TIMEOUT).polls(_POLL_INTERVAL):
         contents = repository_reader.read(repository)
         status = contents.status
         if status is not None and snapshot <= status.durable and not is_finalizing(repository, contents):
             return contents
-        if not is_running(contents) or time.monotonic() > deadline:
-            return None
-        time.sleep(_POLL_INTERVAL)
+        if not is_running(contents):
+            break
+    return None
 
 
 def _write(directory: str, name: str, pieces: Iterable[bytes]) -> None:

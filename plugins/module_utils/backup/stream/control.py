@@ -10,6 +10,7 @@ import time
 from typing import Any, Callable, Mapping
 
 from ...errors import HaError
+from ...server.deadline import Deadline
 from ..repository import Repository
 from .archive import STATUS
 from .status import STOPPED, STREAMING
@@ -47,7 +48,7 @@ def start(unit: str, directory: str, within: float, clock: Callable[[], float] =
     _systemctl("enable", unit)
     _systemctl("start", unit)
     last_status: Mapping[str, Any] = {}
-    while clock() - began < within:
+    for _poll in Deadline(within - (clock() - began), clock).polls(0.2):
         try:
             last_status = status(directory)
         except HaError as error:
@@ -58,7 +59,6 @@ def start(unit: str, directory: str, within: float, clock: Callable[[], float] =
             return last_status
         if not runs(unit):
             break
-        time.sleep(0.2)
     raise HaError(
         "stream_not_streaming",
         f"{unit} is not receiving the binlog: {last_status.get('message') or 'its status has no error message'}",
