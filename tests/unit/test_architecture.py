@@ -24,7 +24,9 @@ ADAPTER = "ansible_module"
 OPTIONS = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
-BASE = frozenset({"gtid", "errors", "refusal", "coerce", "units", "service_log"})
+BASE = frozenset(
+    {"gtid", "errors", "refusal", "coerce", "units", "service_log", "commands", "sql_text", "mysql_errors"}
+)
 
 _READING = frozenset({"base", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})

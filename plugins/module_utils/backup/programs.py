@@ -8,9 +8,9 @@ import os
 import re
 import shutil
 import signal
-import subprocess
 from typing import NamedTuple
 
+from .. import commands
 from ..server.session import Login
 
 _PR_SET_PDEATHSIG = 1
@@ -40,17 +40,12 @@ def program_of(name: str, given: str) -> Found:
     path = find(given or name)
     if not path:
         return Found()
-    try:
-        # Without --no-defaults, mysqld would read the option files of a server on this host.
-        command = [path, "--no-defaults", "--version"] if name.startswith("mysql") else [path, "--version"]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=_VERSION_WITHIN, check=False)
-    except OSError as error:
-        return Found(path, error=error.strerror or str(error))
-    except subprocess.TimeoutExpired:
-        return Found(path, error=f"it did not report its version within {_VERSION_WITHIN:g} s")
-    version = version_in(done.stdout + done.stderr)
-    if done.returncode and not version:
-        return Found(path, error=done.stderr.strip()[-300:] or f"exit status {done.returncode}")
+    # Without --no-defaults, mysqld would read the option files of a server on this host.
+    command = [path, "--no-defaults", "--version"] if name.startswith("mysql") else [path, "--version"]
+    done = commands.run(command, timeout=_VERSION_WITHIN)
+    version = "" if done.error else version_in(done.stdout + done.stderr)
+    if done.rc and not version:
+        return Found(path, error=done.cause[-300:])
     return Found(path, version)
 
 

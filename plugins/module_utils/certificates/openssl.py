@@ -4,17 +4,16 @@
 from __future__ import annotations
 
 import ssl
-import subprocess
 
+from .. import commands
 from ..errors import HaError
 
 
 def run(*arguments: object, stdin: str = "") -> str:
     """:raises HaError: ``openssl_failed``."""
-    command = ["openssl", *map(str, arguments)]
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=60, check=False)
-    if done.returncode:
-        message = f"openssl {arguments[0]}: {' '.join(done.stderr.split())}"
+    done = commands.run(["openssl", *map(str, arguments)], stdin=stdin, timeout=60)
+    if done.rc:
+        message = f"openssl {arguments[0]}: {done.cause}"
         raise HaError("openssl_failed", message, next_step="Check that file and the clock, or run site.")
     return done.stdout
 

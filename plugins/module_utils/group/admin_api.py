@@ -13,10 +13,10 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 from typing import Iterator, Sequence
 
+from .. import commands
 from ..errors import HaError
 from ..server import accounts
 from ..server.dialect import version_tuple
@@ -78,22 +78,11 @@ def adopt(program: str, cluster: str, primary: Member, login: Login, recovery_ho
 
 def _run(program: str, arguments: Sequence[str], password: str = "") -> str:
     with tempfile.TemporaryDirectory() as home:
-        try:
-            done = subprocess.run(
-                [program, *arguments],
-                input=f"{password}\n",
-                capture_output=True,
-                encoding="utf-8",
-                errors="replace",
-                env={**os.environ, "HOME": home, "MYSQLSH_USER_CONFIG_HOME": home},
-                timeout=_WITHIN,
-                check=False,
-            )
-        except (OSError, subprocess.TimeoutExpired) as error:
-            raise _failed(str(error)) from None
-    if done.returncode:
+        environment = {**os.environ, "HOME": home, "MYSQLSH_USER_CONFIG_HOME": home}
+        done = commands.run([program, *arguments], stdin=f"{password}\n", env=environment, timeout=_WITHIN)
+    if done.rc:
         message = "; ".join(_errors(f"{done.stdout}\n{done.stderr}")) or done.stderr.strip()[-500:]
-        raise _failed(f"{message} (status {done.returncode})")
+        raise _failed(f"{message} (status {done.rc})")
     return done.stdout
 
 

@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from typing import Iterable
 
+from .. import commands
 from ..errors import HaError
 
 FULL_BELOW = 4 << 20
@@ -34,11 +34,7 @@ def kill(unit: str) -> None:
 
     :raises HaError: ``group_step_failed``.
     """
-    try:
-        subprocess.run(["systemctl", "kill", "--signal=KILL", "--", unit], check=True, capture_output=True, timeout=10)
-    except (OSError, subprocess.SubprocessError) as error:
-        raise HaError(
-            "group_step_failed",
-            f"cannot kill {unit}: {error}",
-            next_step="Kill this mysqld, so that the group expels it.",
-        ) from error
+    done = commands.run(["systemctl", "kill", "--signal=KILL", "--", unit], timeout=10)
+    if done.rc:
+        next_step = "Kill this mysqld, so that the group expels it."
+        raise HaError("group_step_failed", f"cannot kill {unit}: {done.cause}", next_step=next_step)

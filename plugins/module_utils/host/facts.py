@@ -70,7 +70,8 @@ def _drafts(drafts: Mapping[str, str]) -> Iterator[None]:
 
 
 def _command(argv: Sequence[Any]) -> dict[str, Any]:
-    return dataclasses.asdict(programs.run([str(word) for word in argv]))
+    ended = programs.run([str(word) for word in argv])
+    return {"rc": ended.rc, "stdout": ended.stdout, "stderr": ended.stderr}
 
 
 def _read(path: str) -> Optional[bytes]:

@@ -13,6 +13,7 @@ import stat
 import tempfile
 from typing import Optional, Sequence
 
+from ..commands import Ended
 from ..durable_file import sync_directory
 from ..errors import HaError
 from . import programs
@@ -133,7 +134,7 @@ def _generated(entry: Entry, *, dry: bool) -> Entry:
         return entry
     if os.path.exists(entry.path) and not entry.regenerate:
         return dataclasses.replace(entry, state=PERMISSIONS)
-    ended = programs.Ended(0) if dry else programs.run(entry.generate)
+    ended = Ended(0) if dry else programs.run(entry.generate)
     if ended.rc:
         raise HaError(
             "generation_failed",
@@ -236,7 +237,7 @@ def _selinux_context(path: str) -> Optional[bytes]:
 
 
 def _validate(entry: Entry, temporary: str) -> None:
-    ended = programs.run([*entry.validate, temporary]) if entry.validate else programs.Ended(0)
+    ended = programs.run([*entry.validate, temporary]) if entry.validate else Ended(0)
     if ended.rc:
         raise HaError(
             "validation_failed",

@@ -9,9 +9,9 @@ from __future__ import annotations
 import dataclasses
 import ipaddress
 import json
-import subprocess
 from typing import Any, Optional, Sequence, Union
 
+from .. import commands
 from ..errors import HaError
 
 Address = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
@@ -241,31 +241,18 @@ def run_ip(arguments: Sequence[str], *, within: float = 2.0) -> str:
 
     :raises HaError: ``ip_missing``, ``ip_failed``, ``ip_hung``.
     """
-    command = ["ip", *arguments]
-    evidence = {"command": " ".join(command)}
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=within, check=False)
-    except FileNotFoundError as error:
+    done, command = commands.run(["ip", *arguments], timeout=within), " ".join(["ip", *arguments])
+    evidence = {"command": command}
+    if isinstance(done.error, FileNotFoundError):
+        next_step = "Install iproute2 (iproute)."
+        raise HaError("ip_missing", "the `ip` command is not installed", evidence=evidence, next_step=next_step)
+    if done.rc == commands.TIMED_OUT:
+        next_step = "The kernel's network configuration is hanging: check `dmesg`."
+        raise HaError("ip_hung", f"`{command}` timed out after {within:g} s", evidence=evidence, next_step=next_step)
+    if done.rc:
+        next_step = "Check the interface, and that this runs with CAP_NET_ADMIN."
         raise HaError(
-            "ip_missing",
-            "the `ip` command is not installed",
-            evidence=evidence,
-            next_step="Install iproute2 (iproute).",
-        ) from error
-    except subprocess.TimeoutExpired as error:
-        raise HaError(
-            "ip_hung",
-            f"`{' '.join(command)}` timed out after {within:g} s",
-            evidence=evidence,
-            next_step="The kernel's network configuration is hanging: check `dmesg`.",
-        ) from error
-    if done.returncode != 0:
-        text = done.stderr.strip() or f"exit code {done.returncode}"
-        raise HaError(
-            "ip_failed",
-            f"`{' '.join(command)}`: {text}",
-            evidence=dict(evidence, rc=done.returncode),
-            next_step="Check the interface, and that this runs with CAP_NET_ADMIN.",
+            "ip_failed", f"`{command}`: {done.cause}", evidence=dict(evidence, rc=done.rc), next_step=next_step
         )
     return done.stdout
 
@@ -321,12 +308,7 @@ def end_connections(vip: Vip, *, within: float = 0.3) -> bool:
 
     :returns: whether ``ss --kill`` succeeded. This is best effort; the VIP is removed in any case.
     """
-    command = ["ss", "--kill", "--no-header", "--tcp", "src", str(vip.address)]
-    try:
-        done = subprocess.run(command, capture_output=True, timeout=within, check=False)
-    except (FileNotFoundError, subprocess.TimeoutExpired):
-        return False
-    return done.returncode == 0
+    return commands.run(["ss", "--kill", "--no-header", "--tcp", "src", str(vip.address)], timeout=within).rc == 0
 
 
 def _remove(interface: str, assigned: Assigned) -> None:

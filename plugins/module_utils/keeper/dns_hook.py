@@ -12,10 +12,10 @@ import ipaddress
 import os
 import re
 import socket
-import subprocess
 import sys
 from typing import Optional, Sequence
 
+from .. import commands
 from ..errors import HaError
 
 TIMEOUT = 5
@@ -52,13 +52,11 @@ def _failed(cause: str, next_step: str) -> HaError:
 
 
 def _run(command: Sequence[str], stdin: str = "") -> str:
-    try:
-        done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-    except OSError as error:
-        raise _failed(f"{command[0]}: {error.strerror}", "Install bind9-dnsutils (bind-utils).") from error
-    if done.returncode:
-        cause = " ".join((done.stderr or done.stdout).split())
-        raise _failed(f"{command[0]}: {cause}", "Check the server, the key, and the zone's update policy.")
+    done = commands.run(command, stdin=stdin, timeout=None)
+    if done.error:
+        raise _failed(done.cause, "Install bind9-dnsutils (bind-utils).")
+    if done.rc:
+        raise _failed(f"{command[0]}: {done.cause}", "Check the server, the key, and the zone's update policy.")
     return done.stdout
 
 

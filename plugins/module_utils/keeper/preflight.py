@@ -7,11 +7,10 @@ import contextlib
 import dataclasses
 import os
 import re
-import shutil
-import subprocess
 from pathlib import Path
 from typing import Sequence
 
+from .. import commands
 from ..errors import HaError
 from . import port_rules, write_port
 
@@ -99,10 +98,5 @@ def mentions(rules: str, number: int) -> bool:
 
 def _output(command: Sequence[str]) -> str:
     """Return the output of a firewall's command; "" if that firewall is not installed or not running."""
-    if not shutil.which(command[0]):
-        return ""
-    try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=10.0, check=False)
-    except (OSError, subprocess.TimeoutExpired):
-        return ""
-    return done.stdout if done.returncode == 0 else ""
+    done = commands.run(command, timeout=10.0)
+    return done.stdout if done.rc == 0 else ""

@@ -8,8 +8,9 @@ without it, crash recovery would commit those transactions.
 
 from __future__ import annotations
 
-import subprocess
 from typing import Callable, Optional, Sequence
+
+from .. import commands
 
 AFTER = 10.0
 """Seconds between the fence and the restart, during which the failover can inspect the old primary."""
@@ -19,11 +20,8 @@ _GATE = "rejoin.gate"
 
 def systemctl(arguments: Sequence[str]) -> Optional[str]:
     """Run systemctl and return its output; None if it failed."""
-    try:
-        done = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, timeout=5.0, check=False)
-    except (OSError, subprocess.TimeoutExpired):
-        return None
-    return done.stdout if done.returncode == 0 else None
+    done = commands.run(["systemctl", *arguments], timeout=5.0)
+    return done.stdout if done.rc == 0 else None
 
 
 class Restart:

@@ -7,9 +7,9 @@ import contextlib
 import errno
 import re
 import socket
-import subprocess
 from typing import Optional, Sequence
 
+from .. import commands
 from ..errors import HaError
 from . import port_rules
 from .port_rules import WritePort
@@ -105,18 +105,12 @@ def run(command: Sequence[str], stdin: str = "") -> str:
     :raises HaError: ``write_port_unavailable``.
     """
     next_step = "Check that the kernel has nf_tables and nf_conntrack, and that this runs with CAP_NET_ADMIN."
-    try:
-        done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=_TIMEOUT, check=False)
-    except FileNotFoundError:
+    done = commands.run(command, stdin=stdin, timeout=_TIMEOUT)
+    if not done.rc:
+        return done.stdout
+    cause = (done.stderr.strip().splitlines() or [f"exit code {done.rc}"])[0]
+    if isinstance(done.error, FileNotFoundError):
         cause, next_step = NOT_INSTALLED, f"Install the package {PACKAGES[command[0]]}."
-    except subprocess.TimeoutExpired:
-        cause = f"no result within {_TIMEOUT:g} s"
-    except OSError as error:
-        cause = error.strerror or str(error)
-    else:
-        if done.returncode == 0:
-            return done.stdout
-        cause = (done.stderr.strip().splitlines() or [f"exit code {done.returncode}"])[0]
     raise HaError(
         "write_port_unavailable",
         f"`{command[0]}` failed: {cause}",

@@ -10,11 +10,10 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import urllib.parse
 from typing import Any, Callable, Sequence
 
-from .. import durable_file
+from .. import commands, durable_file
 from ..certificates import openssl
 from ..errors import HaError
 from ..refusal import Refusal
@@ -94,24 +93,12 @@ def absent(sidecar: Sidecar, target: Target, warn: Callable[[str], None], *, che
 
 
 def _run_router(program: str, arguments: Sequence[str], stdin: str = "") -> str:
-    try:
-        # Run it without a terminal, from which it would otherwise read the passwords.
-        done = subprocess.run(
-            [program, *arguments],
-            input=stdin.encode(),
-            capture_output=True,
-            timeout=_WITHIN,
-            check=False,
-            start_new_session=True,
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise HaError(
-            "router_failed", f"{program}: {error}", next_step="Check that MySQL Router is installed."
-        ) from None
-    if done.returncode:
-        stderr = " ".join(done.stderr.decode(errors="replace").split())[-600:]
-        raise HaError("router_failed", f"{program}: {stderr}", next_step="Fix the reported error, then run again.")
-    return done.stdout.decode(errors="replace")
+    # Run it without a terminal, from which it would otherwise read the passwords.
+    done = commands.run([program, *arguments], stdin=stdin, timeout=_WITHIN, start_new_session=True)
+    if done.rc:
+        next_step = "Check that MySQL Router is installed." if done.error else "Fix the reported error, then run again."
+        raise HaError("router_failed", f"{program}: {done.cause[-600:]}", next_step=next_step)
+    return done.stdout
 
 
 def _json(path: str) -> dict[str, Any]:

@@ -17,10 +17,10 @@ import json
 import os
 import re
 import socket
-import subprocess
 import sys
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
+from .. import commands
 from ..errors import HaError
 from .option_files import SECTIONS, parse_option_file, read, read_with_includes
 from .session import Login, Session
@@ -249,7 +249,7 @@ def _unwritable(path: str, datadir: str) -> bool:
     if not os.path.isabs(path) or any(_same(os.path.dirname(path), made) for made in (datadir, "/run/mysqld")):
         return False
     command = ["runuser", "-u", "mysql", "--", "test", "-w", path if os.path.exists(path) else os.path.dirname(path)]
-    return subprocess.run(command, cwd="/", capture_output=True, check=False, timeout=_WITHIN).returncode != 0
+    return commands.run(command, cwd="/", timeout=_WITHIN).rc != 0
 
 
 def _is_unknown_time_zone(zone: str, datadir: str, unix_socket: str) -> bool:

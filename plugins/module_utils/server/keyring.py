@@ -7,8 +7,9 @@ import functools
 import json
 import os
 import re
-import subprocess
 from typing import Mapping
+
+from .. import commands
 
 COMPONENT = "component_keyring_file"
 MANIFEST = json.dumps({"components": f"file://{COMPONENT}"})
@@ -39,18 +40,7 @@ def configuration(path: str) -> str:
 @functools.cache
 def installation(mysqld: str) -> Mapping[str, str]:
     """Return the directories that mysqld derives from its own path; empty if it cannot be run."""
-    try:
-        done = subprocess.run(
-            # Under its own name, mysqld would load its manifest, and create a missing keyring file.
-            [f"{mysqld}-help", "--no-defaults", "--verbose", "--help"],
-            executable=mysqld,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=_HELP_WITHIN,
-            check=False,
-        )
-    except (OSError, subprocess.TimeoutExpired):
-        return {}
+    # Under its own name, mysqld would load its manifest, and create a missing keyring file.
+    command = [f"{mysqld}-help", "--no-defaults", "--verbose", "--help"]
+    done = commands.run(command, executable=mysqld, timeout=_HELP_WITHIN)
     return dict(re.findall(rf"(?m)^({'|'.join(_DIRECTORIES)}) +(/.*)$", done.stdout))

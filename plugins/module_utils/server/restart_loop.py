@@ -15,11 +15,11 @@ import re
 import select
 import socket
 import struct
-import subprocess
 import sys
 import time
 from typing import Mapping, Optional, Sequence
 
+from .. import commands
 from ..errors import HaError
 from . import option_files
 
@@ -59,7 +59,7 @@ def _read_cause(options: Mapping[str, str], ended: Mapping[str, str]) -> str:
         if time.time() - found.st_mtime < _FRESH and (lines := fatal_lines(file.read().decode(errors="replace"))):
             return lines
     command = ["journalctl", "--output=cat", "--lines=200", f"_SYSTEMD_INVOCATION_ID={ended.get('INVOCATION_ID')}"]
-    journal = subprocess.run(command, capture_output=True, timeout=10, check=False).stdout.decode(errors="replace")
+    journal = commands.run(command, timeout=10).stdout
     last = journal.strip().rpartition("\n")[2]
     return fatal_lines(journal) or f"{ended['SERVICE_RESULT']} {ended.get('EXIT_STATUS', '')}: {last}"
 

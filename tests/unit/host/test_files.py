@@ -78,7 +78,7 @@ def test_systemd_is_reloaded_once_before_the_next_file_even_if_that_fails(tmp_pa
         if argv[0] != "systemctl":
             return run(argv)
         reloads.append((len(list(units.iterdir())), option_file.exists()))
-        return programs.Ended(0)
+        return files.Ended(0)
 
     monkeypatch.setattr(files, "UNIT_DIRECTORY", str(units))
     monkeypatch.setattr(programs, "run", record)

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import dataclasses
 import socket
-import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -148,9 +147,9 @@ def test_innodb_files_must_be_moved_before_their_option_changes(host: Host, opti
 
 def test_unwritable_output_file_is_reported(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(command: list[str], **_how: Any) -> Any:
-        return subprocess.CompletedProcess(command, int(not Path(command[-1]).exists()))
+        return config_precheck.commands.Ended(int(not Path(command[-1]).exists()))
 
-    monkeypatch.setattr(config_precheck.subprocess, "run", run)
+    monkeypatch.setattr(config_precheck.commands, "run", run)
     assert "cannot write @/nowhere/e.log" in host.problems(ours="log_error = @/nowhere/e.log")
     assert "@/nowhere/p (pid_file " in host.problems(ours="pid-file = @/nowhere/p")
     assert host.problems(ours="pid_file = /run/mysqld/other.pid") == ""

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import time
 from typing import Any, Callable, Mapping
 
+from ... import commands
 from ...errors import HaError
 from ...server.deadline import Deadline
 from ..repository import Repository
@@ -77,15 +77,12 @@ def stop(unit: str, directory: str) -> Mapping[str, Any]:
 
 
 def _systemctl(*arguments: str, check: bool = True) -> str:
-    try:
-        done = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, check=False, timeout=120)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise HaError("unit_failed", f"systemctl {' '.join(arguments)}: {error}") from error
-    if done.returncode and check:
+    done = commands.run(["systemctl", *arguments], timeout=120)
+    if done.error or (done.rc and check):
         raise HaError(
             "unit_failed",
-            f"systemctl {' '.join(arguments)}: {done.stderr.strip() or done.stdout.strip()}",
-            evidence={"returncode": done.returncode},
+            f"systemctl {' '.join(arguments)}: {done.cause}",
+            evidence={"returncode": done.rc},
             next_step="Run the backup role on this host, which installs the unit.",
         )
     return done.stdout.strip()

@@ -12,6 +12,7 @@ import subprocess
 import time
 from typing import Any, Mapping, Optional, Sequence
 
+from ... import commands
 from ...errors import HaError
 from ...server import dialect
 from ...server.session import ConnectFailed, Login, Row, StatementFailed
@@ -34,9 +35,9 @@ def programs(given: str = "") -> tuple[str, str]:
     binlog = find(given or "mysqlbinlog")
     if not binlog:
         raise _missing(given or "mysqlbinlog")
-    done = subprocess.run(
-        [binlog, "--no-defaults", "--version"], capture_output=True, text=True, timeout=_VERSION_WITHIN, check=False
-    )
+    done = commands.run([binlog, "--no-defaults", "--version"], timeout=_VERSION_WITHIN)
+    if done.error:
+        raise done.error
     output = (done.stdout + done.stderr).strip()
     is_mariadb = "mariadb" in (output + os.path.realpath(binlog)).lower()
     problem = "from MariaDB" if is_mariadb else "too old"
