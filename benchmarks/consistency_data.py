@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import REALS, WHOLE, ColumnFacts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import identifier
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.sql_text import identifier
 
 SYSBENCH, WIDE, SMALL, PAIR = "sysbench", "wide", "small", "pair"
 ROWS_PER_INSERT = 10_000

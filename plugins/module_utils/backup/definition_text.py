@@ -11,11 +11,12 @@ import re
 from typing import Callable, Iterator, Mapping, NamedTuple, Optional
 
 from ..rows.definitions import normalize_definition
+from ..sql_text import BACKTICKED, SINGLE_QUOTED
 
 UTF8 = ("utf8", "utf8mb3", "utf8mb4")
 
-_NAME = rb'(?:`(?:[^`]|``)*`|"(?:[^"]|"")*")'
-_STRING = rb"'[^'\\]*(?:(?:\\.|'')[^'\\]*)*'"
+_NAME = rb'(?:%s|"(?:[^"]|"")*")' % BACKTICKED.encode()
+_STRING = SINGLE_QUOTED.encode()
 _QUOTED = re.compile(rb"%s|(?:(?<![\w$])_(?P<charset>[a-z0-9]+))?(?P<string>%s)" % (_NAME, _STRING), re.DOTALL)
 _ESCAPE = re.compile(rb"\\(.)|''", re.DOTALL)
 _ESCAPED = {b"0": b"\0", b"n": b"\n", b"r": b"\r", b"Z": b"\x1a"}

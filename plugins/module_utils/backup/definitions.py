@@ -20,7 +20,8 @@ from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence, cast
 from ..rows.definitions import normalize_definition
 from ..rows.layout_reader import MOST_CACHED, shape_of
 from ..server.deadline import StallTimeout
-from ..server.session import Row, Session, StatementFailed, identifier
+from ..server.session import Row, Session, StatementFailed
+from ..sql_text import identifier
 from . import definition_text as text
 from .definition_text import Column
 

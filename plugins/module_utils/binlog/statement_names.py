@@ -7,17 +7,10 @@ There is no grammar. A name that cannot be parsed yields no result, never a part
 from __future__ import annotations
 
 import re
-from typing import Iterator, NamedTuple, Optional, Sequence
+from typing import NamedTuple, Optional, Sequence
 
-_TOKEN = re.compile(
-    r"/\*!(?:\d{5,6})?|\*/|/\*.*?(?:\*/|\Z)|(?:#|--(?=[\0- \x7f]|\Z))[^\n]*"
-    r"|`[^`]*(?:``[^`]*)*(?:`|\Z)|'[^'\\]*(?:(?:\\.|'')[^'\\]*)*(?:'|\Z)|\"[^\"\\]*(?:(?:\\.|\"\")[^\"\\]*)*(?:\"|\Z)"
-    r"|[\w$\x80-\U0010ffff]+|\S",
-    re.ASCII | re.DOTALL,
-)
-"""Matches comments; quoted text (to the end, if truncated); words (ASCII letters, digits, ``_``, ``$`` and every
-non-ASCII character, including spaces and symbols); and punctuation.
-"""
+from ..sql_text import unquote
+
 _WORD = re.compile(r"[\w$\x80-\U0010ffff]+", re.ASCII)
 
 
@@ -26,22 +19,6 @@ class TableName(NamedTuple):
 
     schema: str
     table: str
-
-
-def tokens_of(text: str) -> Iterator[str]:
-    """Yield the words, quoted text and punctuation. Comments are skipped, except the contents of executable ones."""
-    index, executed = 0, False
-    while True:
-        found = _TOKEN.search(text, index)
-        if found is None:
-            return
-        token, index = found[0], found.end()
-        if token == "*/" and not executed:  # a multiplication, possibly followed by the start of a comment
-            token, index = "*", index - 1
-        if token.startswith("/*!") or token == "*/":
-            executed = token != "*/"
-        elif not token.startswith(("/*", "--", "#")):
-            yield token
 
 
 def name_at(tokens: Sequence[str], index: int, schema: str) -> tuple[Optional[TableName], int]:
@@ -60,7 +37,7 @@ def part_at(tokens: Sequence[str], index: int) -> str:
     """Return the unquoted or backtick-quoted identifier at an index, else empty. Double quotes may mean a string."""
     token = tokens[index] if index < len(tokens) else ""
     if token[:1] == "`":
-        return token[1:-1].replace("``", "`") if token[-1:] == "`" else ""
+        return unquote(token) if token[-1:] == "`" else ""
     return token if _WORD.fullmatch(token) else ""
 
 

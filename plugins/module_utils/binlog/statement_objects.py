@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .statement_names import TableName, name_at, names_at, part_at, tokens_of
+from ..sql_text import tokens_of
+from .statement_names import TableName, name_at, names_at, part_at
 
 
 class Unfit(Exception):

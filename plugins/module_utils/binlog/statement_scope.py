@@ -14,9 +14,10 @@ from __future__ import annotations
 
 from typing import NamedTuple, Sequence
 
+from ..sql_text import tokens_of
 from .charsets import UTF8, codec_of
 from .events import Query
-from .statement_names import TableName, name_at, names_at, part_at, tokens_of
+from .statement_names import TableName, name_at, names_at, part_at
 
 STATEMENT, DDL = "statement", "ddl"
 

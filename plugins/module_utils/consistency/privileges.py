@@ -11,12 +11,13 @@ import re
 from typing import Optional, Sequence
 
 from ..server.session import Session
+from ..sql_text import BACKTICKED, unquote
 from .tables import SYSTEM
 
 _GRANT = re.compile(r"GRANT (?P<what>.+?) ON (?P<where>\S+|`.*?`\.\S+) TO ", re.DOTALL)
-_REVOKE = re.compile(r"REVOKE (?P<what>.+?) ON `(?P<schema>(?:[^`]|``)*)`\.\* FROM ", re.DOTALL)
+_REVOKE = re.compile(rf"REVOKE (?P<what>.+?) ON (?P<schema>{BACKTICKED})\.\* FROM ", re.DOTALL)
 _ROLE = re.compile(r"GRANT `.*` TO ", re.DOTALL)
-_SCHEMA = re.compile(r"`(?P<schema>(?:[^`]|``)*)`\.\*")
+_SCHEMA = re.compile(rf"(?P<schema>{BACKTICKED})\.\*")
 
 
 def grants(session: Session, *, within: float) -> list[str]:
@@ -52,10 +53,10 @@ def unreadable_schemas(grant_lines: Sequence[str], include: Sequence[str], exclu
             everywhere |= grant["where"] == "*.*"
             if within:
                 # The name is a pattern; other schemas that it may match are irrelevant here.
-                schemas.add(_name(within["schema"]).replace("\\_", "_").replace("\\%", "%"))
+                schemas.add(unquote(within["schema"]).replace("\\_", "_").replace("\\%", "%"))
         revoke = _REVOKE.match(line)
         if revoke and _allows_select(revoke["what"]):
-            revoked.add(_name(revoke["schema"]))
+            revoked.add(unquote(revoke["schema"]))
     included = [_whole_schema(pattern) for pattern in include]
     left_out = {_whole_schema(pattern, alone=True) for pattern in exclude}
     if everywhere:
@@ -72,10 +73,6 @@ def unreadable_schemas(grant_lines: Sequence[str], include: Sequence[str], exclu
 def _allows_select(privileges: str) -> bool:
     """Return whether the privileges include SELECT on whole tables."""
     return any(each.strip().upper() in ("SELECT", "ALL PRIVILEGES", "ALL") for each in privileges.split(","))
-
-
-def _name(quoted: str) -> str:
-    return quoted.replace("``", "`")
 
 
 def _whole_schema(pattern: str, *, alone: bool = False) -> Optional[str]:

@@ -14,7 +14,7 @@ from typing import Any, Mapping, Optional
 
 from ..rows.canonical import SHOWN
 from ..rows.layout import BYTES, NAMED, TEXTS, TIMES, ColumnFacts, Layout
-from ..server.session import identifier
+from ..sql_text import identifier, string_literal
 from .findings import COUNT, DIFFERENT, EXTRA, MISSING, VALUE, Difference, TableResult
 
 CLONE, ROWS = "clone", "rows"
@@ -120,4 +120,4 @@ def _literal(column: ColumnFacts, value: Optional[str]) -> str:
         return ""
     if not _PLAIN.fullmatch(value):
         return f"_utf8mb4 X'{value.encode().hex().upper()}'"
-    return "'" + value.replace("\\", "\\\\").replace("'", "''") + "'"
+    return string_literal(value)

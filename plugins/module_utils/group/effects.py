@@ -17,8 +17,9 @@ from ..server.deadline import Deadline
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool
-from ..server.session import CloneLogin, ConnectFailed, Login, Row, Session, StatementFailed, get_dialect, identifier
+from ..server.session import CloneLogin, ConnectFailed, Login, Row, Session, StatementFailed, get_dialect
 from ..server.settings import PERSISTED_BY_SHELL
+from ..sql_text import identifier
 from . import admin_api, metadata, read, settings, steps
 from .host import kill
 from .preflight import PROBE_CHANNEL

@@ -7,8 +7,9 @@ import re
 from typing import Collection, Iterator, Mapping, NamedTuple
 
 from ..refusal import Reason
-from ..server.session import Session, identifier
+from ..server.session import Session
 from ..server.unfit_tables import listed
+from ..sql_text import identifier
 from .model import WITHIN
 
 Grant = tuple[str, str]

@@ -15,10 +15,11 @@ from ..server.deadline import StallTimeout
 from ..server.dialect import version_tuple
 from ..server.local import normal
 from ..server.read import ACTIVE_PLUGINS, read_log
-from ..server.session import Session, StatementFailed, identifier
+from ..server.session import Session, StatementFailed
 from ..server.session_variables import statement as reset_session
 from ..server.state import MIGRATION_CHANNEL
 from ..server.table_list import SYSTEM, UNFIT_TABLES
+from ..sql_text import identifier
 from ..upgrade import run as upgrade
 from . import settings
 from .accounts import quoted, read_grants

@@ -19,8 +19,9 @@ from ..group import metadata
 from ..group.state import RECOVERY_PREFIX
 from ..restore.instance import RestoredCopy
 from ..server import accounts, event_states, scheduled_events, schema
-from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed, identifier
+from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed
 from ..server.state import TermRow
+from ..sql_text import identifier
 from .local_host import read_peers
 from .model import MIGRATION, Checkpoint
 

@@ -35,7 +35,8 @@ from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_difference, layou
 from ..rows.lookup import Lookup, RowLookupError, fits
 from ..rows.session_settings import reading
 from ..server.executed import executed, wait_executed
-from ..server.session import Session, StatementFailed, identifier
+from ..server.session import Session, StatementFailed
+from ..sql_text import identifier
 from . import compare_plan as plan
 from .foreign_keys import CascadeWalker
 

@@ -25,7 +25,8 @@ from ..errors import HaError
 from ..server.deadline import StallTimeout
 from ..server.dialect import Dialect, version_tuple
 from ..server.executed import executed
-from ..server.session import Session, StatementFailed, identifier
+from ..server.session import Session, StatementFailed
+from ..sql_text import identifier
 from . import clients, early_dump
 from .backup_files import BackupFiles
 

@@ -8,8 +8,9 @@ import re
 import shlex
 from typing import Iterable, Optional
 
-from ..binlog.statement_names import TableName, name_at, part_at, tokens_of
+from ..binlog.statement_names import TableName, name_at, part_at
 from ..errors import HaError
+from ..sql_text import identifier, tokens_of
 
 _ENTRY = re.compile(r"(?:`[^`]*(?:`|\Z)|[^`,])+")
 """One entry of a comma-separated list. A comma in backticks belongs to the name."""
@@ -81,7 +82,7 @@ def argument(variable: str, names: Iterable[TableName]) -> str:
 def _spelling(named: TableName) -> str:
     if all(re.fullmatch(r"[\w$-]*", part) for part in named):
         return shown(named)
-    return ".".join("`" + part.replace("`", "``") + "`" for part in named if part)
+    return ".".join(identifier(part) for part in named if part)
 
 
 def _entries(text: str) -> list[str]:

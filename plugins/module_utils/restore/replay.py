@@ -18,8 +18,9 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import replica_threads
 from ..server.executed import executed, wait_executed
-from ..server.session import Session, identifier
+from ..server.session import Session
 from ..server.xa import UNKNOWN_XID
+from ..sql_text import identifier
 from . import clients
 from .relay_logs import INDEX, NAME, RelayLogs
 from .xa import OTHER_BACKUP

@@ -12,7 +12,8 @@ import re
 import weakref
 from typing import Optional
 
-from ..server.session import Session, StatementFailed, identifier
+from ..server.session import Session, StatementFailed
+from ..sql_text import identifier
 from .layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
 
 MANY = 100

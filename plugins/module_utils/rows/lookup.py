@@ -7,7 +7,7 @@ import decimal
 import re
 from typing import Any, NamedTuple, Optional, Sequence
 
-from ..server.session import identifier
+from ..sql_text import identifier
 from .layout import BYTES, NAMED, NEVER_NAMED, REALS, TEXTS, TIMES, WHOLE, ColumnFacts, Layout
 
 LARGEST_BOUND = 1 << 16

@@ -13,10 +13,11 @@ import secrets
 from typing import Sequence
 
 from ..errors import HaError
+from ..sql_text import identifier
 from . import dialect
 from .schema import SCHEMA
 from .session import EXPIRED as _EXPIRED
-from .session import NO_PLUGIN, ConnectFailed, Login, Session, StatementFailed, identifier
+from .session import NO_PLUGIN, ConnectFailed, Login, Session, StatementFailed
 from .state import LOGIN_FAILED
 
 Grant = tuple[str, str]

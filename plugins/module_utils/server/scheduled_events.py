@@ -5,8 +5,9 @@ from __future__ import annotations
 
 from typing import Iterable, Sequence
 
+from ..sql_text import identifier
 from .dialect import version_tuple
-from .session import Row, Session, StatementFailed, identifier
+from .session import Row, Session, StatementFailed
 
 Name = tuple[str, str]
 """An event's schema and name."""

@@ -124,11 +124,6 @@ class ConnectFailed(HaError):
         self.errno = errno
 
 
-def identifier(name: str) -> str:
-    """Quote an identifier for SQL."""
-    return "`" + name.replace("`", "``") + "`"
-
-
 def _to_json_value(value: Any) -> Any:
     """Convert a column value to a JSON type: Decimal to int or str, times to str or seconds, bytes to str."""
     if isinstance(value, decimal.Decimal):

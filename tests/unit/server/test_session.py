@@ -31,8 +31,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
     StatementFailed,
     _kind_of,
     _to_json_value,
-    identifier,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.sql_text import identifier
 
 PASSWORD = "correct-horse'battery\\staple"
 SECRET = "correct-horse"

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from typing import Any, Iterable, Mapping
 
-from ...server.session import Session, identifier
+from ...server.session import Session
+from ...sql_text import identifier
 
 ACCOUNTS, PROGRAMS, TABLESPACES = "accounts.sql", "programs.sql", "tablespaces.sql"
 _HEAD = b"SET NAMES utf8mb4;\nDELIMITER ;;\n"

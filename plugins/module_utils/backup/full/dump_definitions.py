@@ -12,7 +12,7 @@ import re
 from typing import Iterable, Iterator, Mapping, Sequence
 
 from ...errors import HaError
-from ...server.session import identifier
+from ...sql_text import identifier
 from ..definitions import LENIENT, READ_ONLY, REPLICA_SIDE, SCHEMA, TABLE, TRIGGER, Definition
 
 DEFINITIONS = "definitions.jsonl"

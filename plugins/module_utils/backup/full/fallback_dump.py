@@ -14,7 +14,8 @@ from typing import Any, Callable
 from ...errors import HaError
 from ...rows import literals
 from ...server.deadline import StallTimeout
-from ...server.session import Session, identifier
+from ...server.session import Session
+from ...sql_text import identifier
 from . import table_checksums
 from .dump_definitions import HEAD
 from .mydumper_release import Release

@@ -17,6 +17,7 @@ from ...errors import HaError
 from ...server import dialect
 from ...server.session import ConnectFailed, Login, Row, StatementFailed
 from ...server.state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, TLS_FAILED, Member
+from ...sql_text import string_literal
 from ..programs import environment, find, option_file, version_in
 
 _INSTALL_HINT = "The package is mysql-server-core on Debian and Ubuntu, mysql on RHEL; its service is not needed."
@@ -128,7 +129,7 @@ class MysqlCliSession:
         :raises StatementFailed: ``sql_error`` with ``errno``, ``deadline_exceeded``; the session is closed afterwards.
         """
         if values:
-            sql %= tuple(map(_quoted, values))
+            sql %= tuple(map(string_literal, values))
         lines = self._answer(f"{sql};\nSELECT 1 AS {self._end.decode()};\n".encode(), within)
         if not lines:
             return []
@@ -174,10 +175,6 @@ class MysqlCliSession:
 def _not_connected(member: Member, kind: str, why: str, number: int) -> ConnectFailed:
     evidence: Mapping[str, Any] = {"member": member.name, "host": member.host, "port": member.port, "errno": number}
     return ConnectFailed(kind, why, errno=number, evidence=evidence, next_step=NEXT_STEP[kind])
-
-
-def _quoted(value: Any) -> str:
-    return "'" + str(value).replace("\\", "\\\\").replace("'", "''") + "'"
 
 
 _ESCAPES = {"\\n": "\n", "\\t": "\t", "\\0": "\0", "\\\\": "\\"}

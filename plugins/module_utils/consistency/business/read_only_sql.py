@@ -19,6 +19,8 @@ from __future__ import annotations
 import re
 from typing import Iterator, NamedTuple
 
+from ...sql_text import BACKTICKED, unquote
+
 MAX_LENGTH = 1 << 16
 """Maximum length of a statement, in characters."""
 
@@ -174,10 +176,10 @@ def _end_of_text(sql: str, at: int) -> int:
 
 
 def _quoted(sql: str, at: int) -> tuple[str, int]:
-    found = re.compile(r"`((?:[^`]|``)*)`").match(sql, at)
+    found = re.compile(BACKTICKED).match(sql, at)
     if found is None:
         raise TokenizeError("unterminated quoted identifier")
-    return found[1].replace("``", "`").lower(), found.end()
+    return unquote(found[0]).lower(), found.end()
 
 
 def problems(sql: str, *, comparable: bool) -> tuple[str, ...]:

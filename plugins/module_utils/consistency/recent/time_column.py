@@ -19,7 +19,7 @@ from typing import Any, Mapping, NamedTuple, Sequence, Union
 
 from ...binlog.statement_names import TableName
 from ...rows.layout import ColumnFacts, Layout
-from ...server.session import identifier
+from ...sql_text import identifier
 from .window import SECOND
 
 COMMON = (

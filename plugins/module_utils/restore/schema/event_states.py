@@ -13,9 +13,10 @@ from typing import Callable, Iterable, Iterator, Optional
 
 from ...binlog import events
 from ...binlog.events import Gtid, Kind
-from ...binlog.statement_names import TableName, name_at, part_at, tokens_of
+from ...binlog.statement_names import TableName, name_at, part_at
 from ...binlog.transaction_reader import TransactionReader
 from ...binlog.transaction_scanner import TransactionScanner
+from ...sql_text import tokens_of
 from ..search import File
 from .snapshot import DISABLED, ENABLED, UNKNOWN
 

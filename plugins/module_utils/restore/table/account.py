@@ -14,7 +14,8 @@ from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...server import schema
 from ...server.accounts import random_password
-from ...server.session import Login, Session, StatementFailed, identifier
+from ...server.session import Login, Session, StatementFailed
+from ...sql_text import identifier
 from . import names
 from .definition import quote_table
 

@@ -8,15 +8,13 @@ import re
 from typing import Any, Mapping, Sequence
 
 from ...backup.definition_text import comparable
-from ...binlog.statement_names import TableName, part_at, tokens_of
+from ...binlog.statement_names import TableName, part_at
 from ...rows.layout import Layout
 from ...rows.lookup import quoted
+from ...sql_text import BACKTICKED, DOUBLE_QUOTED, SINGLE_QUOTED, tokens_of
 from .names import StagingNames
 
-_PIECE = re.compile(
-    r"`[^`]*(?:``[^`]*)*`|'[^'\\]*(?:(?:\\.|'')[^'\\]*)*'|\"[^\"\\]*(?:(?:\\.|\"\")[^\"\\]*)*\"|[(),]|[^`'\"(),]+",
-    re.DOTALL,
-)
+_PIECE = re.compile(rf"{BACKTICKED}|{SINGLE_QUOTED}|{DOUBLE_QUOTED}|[(),]|[^`'\"(),]+", re.DOTALL)
 _UNIQUE = ("PRIMARY KEY", "UNIQUE KEY")
 _GENERATED = re.compile(r"_(?:ibfk|chk)_\d+")
 _COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")

@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from typing import Iterator, Mapping, Optional
 
-from ...binlog.statement_names import TableName, tokens_of
+from ...binlog.statement_names import TableName
 from ...refusal import Reason
 from ...rows.layout import Layout
+from ...sql_text import tokens_of
 from .definition import COLUMN, Facts, TableSnapshot, differences, quote_table
 
 SWAP, MERGE = "swap", "merge"

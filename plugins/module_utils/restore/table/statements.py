@@ -9,6 +9,7 @@ from typing import Any, Iterable, Sequence
 from ...binlog.statement_names import TableName
 from ...rows.layout import ColumnFacts
 from ...rows.lookup import Statement
+from ...sql_text import string_literal
 from .definition import identifier, quote_table
 
 
@@ -34,4 +35,4 @@ def _literal(value: Any) -> str:
         return f"{value:f}"
     if isinstance(value, int):
         return str(value)
-    return "'" + str(value).replace("\\", "\\\\").replace("'", "\\'") + "'"
+    return string_literal(value)
