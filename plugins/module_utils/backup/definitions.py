@@ -17,6 +17,7 @@ import re
 import struct
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence, cast
 
+from ..mysql_errors import ER
 from ..rows.definitions import normalize_definition
 from ..rows.layout_reader import MOST_CACHED, shape_of
 from ..server.deadline import StallTimeout
@@ -60,10 +61,7 @@ _SHOW_GIPK = "show_gipk_in_create_table_and_information_schema"
 _REVERSIBLE = (*text.UTF8, "latin1", "binary")
 """Character sets in which no two byte sequences are the same character."""
 _LABELS = "lossless_labels"
-_ER_VIEW_INVALID = 1356
-_DENIED = (1044, 1142)
-_GONE = (1049, 1146, 1305, 1347, 1360, 1539)
-"""Errors for an unknown schema, table, routine, view, trigger and event."""
+_DENIED = (ER.DBACCESS_DENIED, ER.TABLEACCESS_DENIED)
 _SHOWN = 120
 """Maximum length of a line of a definition in a message."""
 
@@ -249,7 +247,7 @@ def read(
             try:
                 found.append(_read(session, row, within, collations))
             except StatementFailed as error:
-                if not live or error.errno not in _GONE:
+                if not live or error.errno not in ER.OBJECT_GONE:
                     raise
     return found
 
@@ -350,7 +348,7 @@ def _read(session: Session, listed: Mapping[str, Any], within: float, collations
         found, charset=shown["character_set_client"].decode(), collation=shown["collation_connection"].decode()
     )
     if kind == VIEW:
-        return dataclasses.replace(found, broken=any(int(note["Code"]) == _ER_VIEW_INVALID for note in notes))
+        return dataclasses.replace(found, broken=any(int(note["Code"]) == ER.VIEW_INVALID for note in notes))
     found = dataclasses.replace(
         found,
         sql_mode=shown["sql_mode"].decode(),

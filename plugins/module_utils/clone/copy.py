@@ -19,6 +19,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError, defect
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from ..server import replica_threads, restart_loop, xa
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import CloneLogin, ConnectFailed, Session, StatementFailed
@@ -26,8 +27,8 @@ from . import progress as clone_progress
 from .facts import is_alive, read_progress
 from .progress import COMPLETED, FAILED, RUNNING, Meter, Progress
 
-NO_SUPERVISOR = 3707
-_GOING_DOWN = frozenset({1053, 3169})
+NO_SUPERVISOR = ER.RESTART_SERVER_FAILED
+_GOING_DOWN = frozenset({ER.SERVER_SHUTDOWN, ER.SESSION_WAS_KILLED})
 """Server shutdown in progress; session was killed."""
 POLL_EVERY = 0.2
 GRACE = 10.0

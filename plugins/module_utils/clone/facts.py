@@ -8,6 +8,7 @@ import os
 from typing import Callable, Optional
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import accounts, keyring
 from ..server.deadline import Deadline, StallTimeout
 from ..server.read import ACTIVE_PLUGINS
@@ -17,7 +18,6 @@ from ..server.state import Member
 from .plan import MATCHING_VARIABLES, CloneFacts
 from .progress import LOCAL, RUNNING, Progress, from_rows
 
-_TABLE_DENIED, _NO_SUCH_TABLE = 1142, 1146
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
 _VARIABLES = (
@@ -69,7 +69,7 @@ def read_progress(session: Session, *, within: float) -> Progress:
         status = session.one(_STATUS, within=within)
         return from_rows(status, session.query(_STAGES, within=within) if status else ())
     except StatementFailed as error:
-        if error.errno == _NO_SUCH_TABLE:  # the tables come with the plugin
+        if error.errno == ER.NO_SUCH_TABLE:  # the tables come with the plugin
             return Progress()
         raise
 
@@ -138,7 +138,7 @@ def _installed(session: Session, within: float) -> frozenset[str]:
     try:
         return frozenset(str(row["name"]) for row in session.query(_INSTALLED, within=within))
     except StatementFailed as error:
-        if error.errno == _TABLE_DENIED:
+        if error.errno == ER.TABLEACCESS_DENIED:
             return frozenset()
         raise
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server.session import StatementFailed
 from . import findings
 from .redaction import redact
@@ -31,9 +32,9 @@ AHEAD = TableVerdict(
     "Do not repair anything. Run playbook status to see whether commits on the primary are waiting for semi-sync"
     " acknowledgements or the primary has changed, then run the check again.",
 )
-_CHANGED_SINCE = frozenset({1049, 1054, 1146, 1412})
+_CHANGED_SINCE = frozenset({ER.BAD_DB, ER.BAD_FIELD, ER.NO_SUCH_TABLE, ER.TABLE_DEF_CHANGED})
 """Unknown database, column or table, or changed definition. Within a snapshot they mean DDL after its start."""
-_WRONG_VALUE, _TOO_LARGE = 1411, "'larger than max_allowed_packet'"
+_WRONG_VALUE, _TOO_LARGE = ER.WRONG_VALUE_FOR_TYPE, "'larger than max_allowed_packet'"
 """The error that ``canonical`` triggers on purpose, and the text that the server quotes in it."""
 
 

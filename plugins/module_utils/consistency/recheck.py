@@ -30,6 +30,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from ..rows.confirmation import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..rows.layout import BYTES, ColumnFacts
 from ..server.executed import executed, wait_executed
@@ -41,9 +42,6 @@ BATCH = 200
 _AHEAD_RETRY_TIMEOUT = 0.1
 """Seconds to wait for the primary when the replica has already been found to be ahead."""
 _LOCK_ROUNDS = (0.0, 0.05, 0.2, 0.5)
-_UNDECIDED = frozenset({1205, 3572, 1213, 3024})
-"""Errors for a row locked by another session (lock wait timeout, NOWAIT, deadlock), and for a read that took longer
-than the check may hold its own lock."""
 _HELD_OVER = 1.0
 """Extra seconds for which the lock may be held if a server does not respond at all."""
 
@@ -201,7 +199,7 @@ class Recheck:
                 found[key] = None
                 continue
             except StatementFailed as error:
-                if error.errno not in _UNDECIDED:
+                if error.errno not in ER.LOCKED_OR_TIMED_OUT:
                     raise
                 found[key] = None
                 continue

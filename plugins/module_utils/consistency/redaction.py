@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import re
 
+from ..mysql_errors import ER
+
 # Errors whose messages quote only identifiers, never row values.
-_NAMES_ONLY = frozenset({1044, 1046, 1049, 1052, 1054, 1055, 1140, 1142, 1143, 1146, 1222, 1248, 1305, 1356, 1370})
 # The GTID precedes all other quoted text. It is empty or a word for a transaction without a GTID.
 _TRANSACTION = re.compile(r"\A([^'\"]*failed executing transaction )'([\w:-]*)'")
 # The end of an applier error, after the quoted text. It contains an apostrophe itself.
@@ -29,7 +30,7 @@ def redact(message: str, errno: int = 0) -> str:
     :param errno: the error number, which may end the message in parentheses; 0 if unknown. Messages that quote only
         identifiers are returned unchanged.
     """
-    if errno in _NAMES_ONLY:
+    if errno in ER.NAMES_ONLY:
         return message
     number = f" ({errno})" if errno and message.endswith(f" ({errno})") else ""
     text = _TRANSACTION.sub(r"\1\2", message[: len(message) - len(number)], count=1)

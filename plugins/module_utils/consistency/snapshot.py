@@ -21,6 +21,7 @@ from typing import Any, Callable, Iterator, Mapping, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from ..replication import repoint
 from ..server.executed import executed, wait_executed
 from ..server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
@@ -30,7 +31,7 @@ from . import signals
 from .redaction import redact
 
 _LOCK_POLICY = LockPolicy(attempts=5, long_statement=1, alternative="mode whole")
-_DENIED = 1227
+_DENIED = ER.SPECIFIC_ACCESS_DENIED
 """ER_SPECIFIC_ACCESS_DENIED_ERROR: a privilege is missing, and the statement had no effect."""
 _TABLES = (
     "SELECT NAME AS name, TABLE_ID AS id FROM information_schema.INNODB_TABLES"

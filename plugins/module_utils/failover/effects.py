@@ -16,6 +16,7 @@ from typing import Any, Callable, Collection, Optional, Sequence
 
 from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from ..replication import receivers, repoint, semi_sync
 from ..server import applier, client_sessions, event_states, read_only_deadlock, schema, xa
 from ..server import statement_timeout as budgets
@@ -55,8 +56,6 @@ WORK_SECONDS = 4.0
 """Time limit for reading the applier's activity. That reads counters of many threads on a busy server: up to a second
 with thirty processes per core. It is shorter than the idle time after which the locks on other members expire.
 """
-
-_TIMED_OUT_LOCK = 1205
 
 
 @dataclasses.dataclass(frozen=True)
@@ -555,7 +554,7 @@ class LiveEffects:
                 meanwhile=functools.partial(read_only_deadlock.resolve, connect, within=self._deadline),
             )
         except StatementFailed as error:
-            if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):
+            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, budgets.INTERRUPTED):
                 raise
             raise self._not_blocked(name, budget, error) from error
 
@@ -576,7 +575,7 @@ class LiveEffects:
                 self._commit_block, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
             )
         except StatementFailed as error:
-            if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):
+            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, budgets.INTERRUPTED):
                 raise
             raise self._not_blocked(name, budget, error) from error
         return True

@@ -12,6 +12,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
 from ..clone import copy
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from ..server import accounts, client_sessions, differing_tables, event_states, replica_threads, schema
 from ..server.deadline import Deadline
 from ..server.dialect import version_tuple
@@ -30,9 +31,7 @@ Found = TypeVar("Found")
 _POLL_EVERY = 0.1
 _MEMBERSHIP_TIMEOUT = 300.0
 """Timeout in seconds for a statement that changes the group. The server's own timeouts are shorter."""
-_BUSY = frozenset({3663, 3724})
-"""Errors of a member that is starting or stopping Group Replication by itself, or has just installed a new view."""
-_CONNECT_ERRORS = frozenset({2003, 2005, 2026})
+_CONNECT_ERRORS = frozenset({ER.CONN_HOST, ER.UNKNOWN_HOST, ER.SSL_CONNECTION})
 """Cannot connect, unknown host, TLS error."""
 _TORN_RELAY_LOG = f"""SELECT 1 FROM performance_schema.replication_connection_status AS receiver
     LEFT JOIN performance_schema.replication_applier_status_by_coordinator AS applier USING (CHANNEL_NAME)
@@ -298,7 +297,7 @@ class Effects:
             Deadline(_MEMBERSHIP_TIMEOUT).retry(
                 lambda: self._query(name, sql, *values, within=_MEMBERSHIP_TIMEOUT),
                 5 * _POLL_EVERY,
-                lambda error: isinstance(error, StatementFailed) and error.errno in _BUSY,
+                lambda error: isinstance(error, StatementFailed) and error.errno in ER.GROUP_BUSY,
             )
         except StatementFailed as error:
             raise self._failed(name, error.message.partition(": ")[2]) from error

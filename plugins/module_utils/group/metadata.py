@@ -7,6 +7,7 @@ import json
 from typing import Optional
 
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from ..server.accounts import METADATA
 from ..server.dialect import version_tuple
 from ..server.session import Session, StatementFailed
@@ -17,7 +18,7 @@ from .state import MULTI_PRIMARY, SINGLE_PRIMARY, Instance, Metadata, Node, addr
 HEARTBEAT = 60
 """Seconds between a Router's check-ins. Each is a transaction of the group, and Router's default is 5."""
 _MODES = {SINGLE_PRIMARY: "pm", MULTI_PRIMARY: "mm"}
-_MISSING_ERRORS = frozenset({1044, 1049, 1142, 1146})
+_MISSING_ERRORS = frozenset({ER.DBACCESS_DENIED, ER.BAD_DB, ER.TABLEACCESS_DENIED, ER.NO_SUCH_TABLE})
 """Errors meaning that the metadata does not exist, or is not visible to this account."""
 _CLUSTERS = f"SELECT cluster_name, group_name, primary_mode, clusterset_id FROM {METADATA}.v2_gr_clusters"
 _INSTANCES = f"""SELECT mysql_server_uuid AS uuid, address, addresses->>'$.grLocal' AS local,

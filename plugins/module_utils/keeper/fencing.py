@@ -13,6 +13,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import client_sessions, schema, witness
 from ..server.pool import in_parallel
 from ..server.session import Login, Session, StatementFailed
@@ -31,7 +32,6 @@ CLOSE_WITHIN = 3.0
 SETTINGS: Mapping[str, Any] = {"lock_wait_timeout": 1}
 """Session settings of the fencing connection. Setting super_read_only waits for commits, so it must time out."""
 
-_LOCK_TIMED_OUT = 1205
 
 _PEER = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
     t.revision, t.term, LOWER(t.primary_uuid) AS primary_uuid, t.proof,
@@ -317,7 +317,7 @@ class Fencer(Worker):
         try:
             session.execute("SET GLOBAL super_read_only = ON", within=CLOSE_WITHIN)
         except StatementFailed as error:
-            if error.errno != _LOCK_TIMED_OUT:
+            if error.errno != ER.LOCK_WAIT_TIMEOUT:
                 raise
             return "cannot set super_read_only: commits are still waiting for an acknowledgement; restart mysqld"
         return ""

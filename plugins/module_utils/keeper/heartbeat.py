@@ -14,6 +14,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import schema
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
@@ -34,7 +35,6 @@ _SEEN_WITHOUT_SCHEMA = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
 _OWN_BEAT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, source_active, wait_count
     FROM {schema.SCHEMA}.heartbeat WHERE server_uuid = @@GLOBAL.server_uuid"""
 
-NO_SUCH_THING = frozenset({1049, 1146})
 
 SETTINGS = {"innodb_lock_wait_timeout": 1, "lock_wait_timeout": 1}
 """Session settings that make a blocked heartbeat give up quickly.
@@ -250,7 +250,7 @@ def read_local_status(session: Session, asked_at: float, *, within: float) -> Lo
     try:
         row = session.one(_SEEN, within=within)
     except StatementFailed as error:
-        if error.errno not in NO_SUCH_THING:
+        if error.errno not in ER.TABLE_MISSING:
             raise
         row = session.one(_SEEN_WITHOUT_SCHEMA, within=within)
     term = row.get("term")

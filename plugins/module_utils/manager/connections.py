@@ -31,6 +31,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import dialect, witness
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE, Member
@@ -60,7 +61,6 @@ WORKERS = 8
 # Server-side limits on the load that a manager session can cause.
 SETTINGS = {"wait_timeout": 30, "lock_wait_timeout": 1, "max_execution_time": 2000}
 
-_UNKNOWN_VARIABLE = 1193
 _IN_PROGRESS = (0, errno.EINPROGRESS, errno.EWOULDBLOCK)
 _REFUSED = (errno.ECONNREFUSED, errno.ECONNRESET)
 
@@ -387,7 +387,7 @@ class Links:
         if isinstance(answer, protocol.Failed):
             silence = PollFailure(link.name, link.asked_at, now, FAILED, f"{link.name}: {answer.message}", answer.errno)
             self._answered(link, silence, now)
-            if answer.errno == _UNKNOWN_VARIABLE:
+            if answer.errno == ER.UNKNOWN_SYSTEM_VARIABLE:
                 raise ValueError("the server's plugins have changed")
             return
         self._answered(link, link.reader.read(answer, link.asked_at, now), now)

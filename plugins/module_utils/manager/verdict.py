@@ -27,6 +27,7 @@ import dataclasses
 import math
 from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
+from ..mysql_errors import ER
 from ..server.state import CONNECTING, ON, REFUSED, TermRow, never_acknowledged
 from ..topology.durability import freeze_required
 from .sample import PollFailure, Sample
@@ -58,7 +59,6 @@ UNKNOWN = "unknown"
 VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
 ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL)
 """The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
-_UNKNOWN_DATABASE = 1049
 
 
 @dataclasses.dataclass(frozen=True)
@@ -245,9 +245,7 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
 
 
 def _without_schema(marks: Mapping[str, MemberState]) -> list[str]:
-    return [
-        name for name, m in marks.items() if isinstance(m.answer, PollFailure) and m.answer.errno == _UNKNOWN_DATABASE
-    ]
+    return [name for name, m in marks.items() if isinstance(m.answer, PollFailure) and m.answer.errno == ER.BAD_DB]
 
 
 def _newest_record(known: Optional[TermRow], samples: Sequence[Sample]) -> Optional[TermRow]:
@@ -270,7 +268,7 @@ def _newer(row: TermRow, than: Optional[TermRow]) -> bool:
     return than is None or (row.term, row.revision) > (than.term, than.revision)
 
 
-_SHUTTING_DOWN = 1053
+_SHUTTING_DOWN = ER.SERVER_SHUTDOWN
 """ER_SERVER_SHUTDOWN, which a server that is shutting down returns on an open connection."""
 
 

@@ -9,12 +9,12 @@ from typing import Any, Iterator, Mapping
 
 from .. import durable_file
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import xa
 from ..server.session import Session, StatementFailed
 from .model import BACK, QUICKLY, WITHIN, Migration
 
 _LOCK_WAIT = 2
-_LOCK_TIMEOUT = 1205
 _FLAGS = """SELECT @@GLOBAL.read_only AS read_only, @@GLOBAL.super_read_only AS super_read_only,
     @@GLOBAL.offline_mode AS offline_mode,
     (SELECT VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE VARIABLE_NAME = 'super_read_only')
@@ -34,7 +34,7 @@ def fence(server: Session, *, persist: bool) -> None:
         server.execute(f"SET SESSION lock_wait_timeout = {_LOCK_WAIT}", within=QUICKLY)
         server.execute(f"SET {'PERSIST' if persist else 'GLOBAL'} super_read_only = ON", within=WITHIN)
     except StatementFailed as error:
-        if error.errno != _LOCK_TIMEOUT:
+        if error.errno != ER.LOCK_WAIT_TIMEOUT:
             raise
         raise HaError(
             "migration_source_busy",

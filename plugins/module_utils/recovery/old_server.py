@@ -19,6 +19,7 @@ from ..binlog.files import membership
 from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from ..replication import repoint
 from ..server import client_sessions
 from ..server.read import read_state
@@ -32,7 +33,6 @@ from .summary import without_archiving
 
 _LOCK_WAIT = 3
 """Seconds that a running statement may delay the fence before the sessions are killed."""
-_LOCK_TIMEOUT = 1205
 _APPLIER_STALL = 60.0
 _INNODB_FILES = {
     "innodb_data_home_dir": ("ibdata*", "ibtmp*", "ib_buffer_pool", "#ib_*.dblwr"),
@@ -69,7 +69,7 @@ def _set_read_only(session: Session) -> bool:
     try:
         session.execute("SET GLOBAL super_read_only = ON", within=WITHIN)
     except StatementFailed as error:
-        if error.errno != _LOCK_TIMEOUT:
+        if error.errno != ER.LOCK_WAIT_TIMEOUT:
             raise
         return False
     return True

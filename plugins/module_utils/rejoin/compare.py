@@ -30,6 +30,7 @@ from ..binlog.statement_names import TableName
 from ..binlog.statement_objects import objects_of
 from ..binlog.unlogged_cascades import tables_with_unlogged_cascades
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..rows.confirmation import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Mismatch, MismatchTracker
 from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_difference, layout_of
 from ..rows.lookup import Lookup, RowLookupError, fits
@@ -49,8 +50,6 @@ MAX_SEEN = 200_000
 MAX_LISTED = 100
 _MAX_CLOCK_SKEW = 300
 """Maximum clock skew between two servers, in seconds."""
-_ER_NO_SUCH_OBJECT = frozenset({1049, 1146})
-_INTERRUPTED = 3024
 
 
 @dataclasses.dataclass(frozen=True)
@@ -460,7 +459,9 @@ class _Comparer:
         except StatementFailed as error:
             if error.code != "sql_error":
                 raise
-            why = "the read timed out" if error.errno == _INTERRUPTED else f"the read failed with error {error.errno}"
+            why = (
+                "the read timed out" if error.errno == ER.QUERY_TIMEOUT else f"the read failed with error {error.errno}"
+            )
             self._skip(f"{named.schema}.{named.table}: {why}")
             return
         unstable = set(settling.unstable)
@@ -547,7 +548,7 @@ class _Comparer:
         try:
             row = self._query(session, sql)[0]
         except StatementFailed as error:
-            if error.errno in _ER_NO_SUCH_OBJECT:
+            if error.errno in ER.TABLE_MISSING:
                 return None
             raise
         return next(str(value) for name, value in row.items() if name.startswith("Create "))

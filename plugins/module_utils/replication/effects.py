@@ -13,6 +13,7 @@ from typing import Any, Callable, Mapping, Optional
 from ..clone.copy import clone, protect_failed_recipient
 from ..errors import HaError, defect
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from ..server import applier as applying
 from ..server import schema
 from ..server.applier_progress import StallTimer
@@ -27,8 +28,6 @@ from . import receivers, repoint, semi_sync, steps
 from .facts import DUMP_THREADS
 from .situation import DesiredState, Situation, account_of, find_primary
 from .steps import Step
-
-_NO_SUCH_THREAD = 1094
 
 
 @dataclasses.dataclass(frozen=True)
@@ -188,7 +187,7 @@ class StepExecutor:
                 try:
                     session.execute(f"KILL {number}", within=self._options.statement)
                 except StatementFailed as error:
-                    if error.errno != _NO_SUCH_THREAD:
+                    if error.errno != ER.NO_SUCH_THREAD:
                         raise
             return not left
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from ..clone.facts import is_alive, read_progress
 from ..clone.plan import emptied_by_failed_clone
 from ..clone.progress import LOCAL
+from ..mysql_errors import ER
 from ..server import schema, witness
 from ..server.deadline import Deadline, StallTimeout
 from ..server.read import read_log
@@ -106,7 +107,7 @@ def _binlog_filters(session: Session, within: float) -> tuple[str, ...]:
     try:
         _name, rules = read_log(session, within=within)
     except StatementFailed as error:
-        if error.errno == 1381:  # the binlog is disabled, which is refused as configuration drift
+        if error.errno == ER.NO_BINARY_LOGGING:  # the binlog is disabled, which is refused as configuration drift
             return ()
         raise
     return tuple(f"{rule.rpartition('.')[2]}={databases}" for rule, databases in rules.items())

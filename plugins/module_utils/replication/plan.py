@@ -28,6 +28,7 @@ from typing import Callable, Iterable, Optional, Union
 from ..clone.plan import choose_donor, donors_in_order
 from ..errors import defect
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
@@ -42,7 +43,16 @@ from .steps import Step
 LAG_ALLOWED = 100
 """Replication lag in transactions. A semi-sync replica that lacks more would delay commits while it catches up."""
 
-LOGIN_REFUSED = frozenset({1044, 1045, 1130, 1251, 2026, 3118})
+LOGIN_REFUSED = frozenset(
+    {
+        ER.DBACCESS_DENIED,
+        ER.ACCESS_DENIED,
+        ER.HOST_NOT_PRIVILEGED,
+        ER.NOT_SUPPORTED_AUTH_MODE,
+        ER.SSL_CONNECTION,
+        ER.ACCOUNT_HAS_BEEN_LOCKED,
+    }
+)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -18,6 +18,7 @@ import dataclasses
 from typing import Any, Iterator, Optional, Sequence
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from . import accounts, dialect, schema
 from .accounts import EXPIRED, RIGHT, WRONG, Account, AccountState
 from .session import ConnectFailed, Login, Session, StatementFailed
@@ -128,7 +129,7 @@ _SEMI_SYNC = (
 
 _ACKNOWLEDGED_WITHIN = 5.0
 """Timeout in seconds for the heartbeat commit; a replica may have to receive a large transaction first."""
-_ROW_IS_LOCKED = 1205
+_ROW_IS_LOCKED = ER.LOCK_WAIT_TIMEOUT
 """Lock wait timeout: the row is locked by a heartbeat that is waiting for its acknowledgement."""
 
 _DIFF_LINES = {

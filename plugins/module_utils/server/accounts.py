@@ -13,6 +13,7 @@ import secrets
 from typing import Sequence
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..sql_text import identifier
 from . import dialect
 from .schema import SCHEMA
@@ -231,12 +232,11 @@ def difference(desired: Sequence[Grant], shown: Sequence[str]) -> Difference:
     return Difference(tuple(lacking), tuple(excess))
 
 
-# _AFTER_PASSWORD: errors that occur only after the password was accepted (no admin port privilege, account locked,
+# ER.AFTER_PASSWORD: errors that occur only after the password was accepted (no admin port privilege, account locked,
 # offline mode, per-account connection limits). _NOT_TRIED: errors that occur before the password is checked, such as
 # blocked after failed logins (3955) and too many connections (1040).
-_AFTER_PASSWORD = frozenset({1227, 3118, 3032, 1203, 1226})
-BLOCKED = 3955
-_NOT_TRIED = frozenset({BLOCKED, 1040, NO_PLUGIN})
+BLOCKED = ER.ACCOUNT_BLOCKED_BY_PASSWORD_LOCK
+_NOT_TRIED = frozenset({BLOCKED, ER.CON_COUNT, NO_PLUGIN})
 
 RIGHT, WRONG, EXPIRED = "right", "wrong", "expired"
 
@@ -251,7 +251,7 @@ def try_password(host: str, port: int, account: Account, login: Login, *, within
     except ConnectFailed as error:
         if error.errno in _EXPIRED:
             return EXPIRED
-        if error.errno in _AFTER_PASSWORD:
+        if error.errno in ER.AFTER_PASSWORD:
             return RIGHT
         if error.kind == LOGIN_FAILED and error.errno not in _NOT_TRIED:
             return WRONG
@@ -489,7 +489,7 @@ class _Writer:
                 self._execute_secret("ALTER USER IF EXISTS {} IDENTIFIED BY %s RETAIN CURRENT PASSWORD", password)
                 return
             except StatementFailed as error:
-                if error.errno not in _NOT_RETAINED:
+                if error.errno not in ER.PASSWORD_NOT_RETAINED:
                     raise
         self._execute_secret("ALTER USER IF EXISTS {} IDENTIFIED BY %s", password)
 
@@ -512,9 +512,6 @@ class _Writer:
         self._execute(f"GRANT {privileges}, CREATE ON {_quoted(subject)} TO {self._name}")
         self._execute(f"REVOKE CREATE ON {_quoted(subject)} FROM {self._name}")
 
-
-_NOT_RETAINED = frozenset({3878, 3894, 3895})
-"""Errors of RETAIN CURRENT PASSWORD: there was no password, or the authentication plugin has changed."""
 
 _REFUSED_PASSWORDS = {
     1819: "it is too weak for validate_password (1819)",

@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
-RELAY_LOG_UNREADABLE = 13121
+from ..mysql_errors import ER
+
+RELAY_LOG_UNREADABLE = ER.REPLICA_RELAY_LOG_READ_FAILURE
 """The error for a relay log event that the applier cannot read."""
 
 

@@ -5,14 +5,13 @@ from __future__ import annotations
 
 import dataclasses
 
+from ..mysql_errors import ER
 from . import processlist_query
 from .session import LOCAL_USER, PROGRAM, Row, Session, StatementFailed
 
 ENDED, GONE, REFUSED = "ended", "gone", "refused"
 """Results of killing a session: it was killed, it no longer existed, or this account lacks the privilege."""
 
-_NO_SUCH_THREAD = 1094
-_MAY_NOT_KILL = 1095
 
 INTERNAL_USERS = frozenset(
     {"system user", "event_scheduler", "unauthenticated user", "mysql.session", "mysql.sys", "mysql.infoschema"}
@@ -79,9 +78,9 @@ def end(session: Session, client: int, *, within: float) -> str:
     try:
         session.execute(f"KILL CONNECTION {int(client)}", within=within)
     except StatementFailed as error:
-        if error.errno == _MAY_NOT_KILL:
+        if error.errno == ER.KILL_DENIED:
             return REFUSED
-        if error.errno == _NO_SUCH_THREAD:
+        if error.errno == ER.NO_SUCH_THREAD:
             return GONE
         raise
     return ENDED

@@ -18,6 +18,7 @@ import dataclasses
 import json
 from typing import Iterable, Optional
 
+from ..mysql_errors import ER
 from . import schema
 from .session import Session, StatementFailed
 from .state import Heartbeat, OutOfBandHeartbeat
@@ -43,7 +44,7 @@ def select_variables(*names: str) -> str:
 
 READ_SQL = select_variables(VARIABLE)
 
-REFUSED = frozenset({1044, 1142, 1143, 1146})
+REFUSED = frozenset({ER.DBACCESS_DENIED, ER.TABLEACCESS_DENIED, ER.COLUMNACCESS_DENIED, ER.NO_SUCH_TABLE})
 """Errors for an older account that cannot read the grants. Only the heartbeat rows count then."""
 
 _SELECT_CURRENT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence,

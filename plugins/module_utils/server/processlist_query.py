@@ -10,10 +10,11 @@ from __future__ import annotations
 
 from typing import Any, Sequence
 
+from ..mysql_errors import ER
 from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 
-CANNOT_CONVERT = 3854
+CANNOT_CONVERT = ER.CANNOT_CONVERT_STRING
 
 
 def query(session: Session, sql: str, fallback: str, values: Sequence[Any] = (), *, within: float) -> list[Row]:

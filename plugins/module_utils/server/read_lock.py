@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Callable, Iterator, NamedTuple
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from .session import Session, StatementFailed
 
 LOCK_TIMEOUT = 2
@@ -49,7 +50,7 @@ def commits_blocked(
         try:
             session.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_TIMEOUT + within)
         except StatementFailed as error:
-            if error.errno != 1205:
+            if error.errno != ER.LOCK_WAIT_TIMEOUT:
                 raise
         else:
             yield

@@ -5,10 +5,11 @@ from __future__ import annotations
 
 from typing import Optional
 
+from ..mysql_errors import ER
 from .deadline import Deadline
 from .session import Session, StatementFailed
 
-STOP_TIMED_OUT = frozenset({1875, 1876})
+STOP_TIMED_OUT = frozenset({ER.STOP_REPLICA_SQL_THREAD_TIMEOUT, ER.STOP_REPLICA_IO_THREAD_TIMEOUT})
 """Errors of a STOP REPLICA that timed out (rpl_stop_replica_timeout). The thread still stops by itself."""
 
 

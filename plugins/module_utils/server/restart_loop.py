@@ -21,11 +21,12 @@ from typing import Mapping, Optional, Sequence
 
 from .. import commands
 from ..errors import HaError
+from ..mysql_errors import ER
 from . import option_files
 
 MARK = "mysqld is in a restart loop"
 _FAILURES, _WINDOW, _ANSWER_FOR = 3, 600.0, 3.0
-_SERVER_LOST = 2013
+_SERVER_LOST = ER.SERVER_LOST
 """Clients take this error for a server that is down, as a failover must."""
 _TAIL, _LONGEST, _FRESH = 1 << 16, 240, 30.0
 _USUAL = ("Aborting", "' already exists.")

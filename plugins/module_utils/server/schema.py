@@ -13,6 +13,7 @@ import dataclasses
 import json
 from typing import Any, Mapping, Optional
 
+from ..mysql_errors import ER
 from .session import Row, Session, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 
@@ -64,7 +65,6 @@ UPGRADE = f"ALTER TABLE {SCHEMA}.heartbeat ADD COLUMN purged LONGTEXT CHARACTER 
 """For the table of an earlier release. Some versions of XtraBackup refuse a table with an instantly added column."""
 IS_OUTDATED = f"""SELECT MAX(COLUMN_NAME = 'purged') = 0 FROM information_schema.COLUMNS
     WHERE TABLE_SCHEMA = '{SCHEMA}' AND TABLE_NAME = 'heartbeat'"""
-_UNKNOWN_COLUMN = 1054
 
 TABLES = ("term", "heartbeat", "rejoin")
 
@@ -228,7 +228,7 @@ def write_keeper_heartbeat(session: Session, term: int, *, within: float) -> Non
     try:
         session.execute(adapt_to_dialect(session, _WRITE_HEARTBEAT_WITH_PURGED, within=within), (term,), within=within)
     except StatementFailed as error:
-        if error.errno != _UNKNOWN_COLUMN:
+        if error.errno != ER.BAD_FIELD:
             raise
         write_heartbeat(session, term, within=within)
 
@@ -238,7 +238,7 @@ _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids
         archive = VALUES(archive), detail = VALUES(detail)"""
 
 _SELECT_REJOIN_STATES = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER BY term"
-MISSING_TABLE_ERRORS = frozenset({1049, 1146})
+MISSING_TABLE_ERRORS = ER.TABLE_MISSING
 
 
 def query_if_exists(session: Session, sql: str, *, within: float) -> Optional[list[Row]]:

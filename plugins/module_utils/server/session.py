@@ -22,6 +22,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from . import dialect, session_variables, stall_watch, tls
 from .deadline import Deadline, StallTimeout, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
@@ -49,16 +50,14 @@ PROGRAM = "lossless.mysql_ha"
 
 KNOWS_WITNESSES = "lossless_ha_witnesses"
 """A connection attribute that sets this release's services apart from those that would overlook a witness."""
-EXPIRED = frozenset({1820, 1862})
+EXPIRED = frozenset({ER.MUST_CHANGE_PASSWORD, ER.MUST_CHANGE_PASSWORD_LOGIN})
 """Errors for a correct but expired password: 1862 at login or, with ``disconnect_on_expired_password`` off, 1820 on the
 first statement.
 """
-NO_PLUGIN = 1524
+NO_PLUGIN = ER.PLUGIN_IS_NOT_LOADED
 """Error for an authentication plugin that is not loaded, such as ``mysql_native_password`` on 8.4."""
-_LOGIN_ERRORS = frozenset({1044, 1045, 1130, 1131, 1698, 3118, 3159, 3955, NO_PLUGIN}) | EXPIRED
 _MULTI_STATEMENTS = 1 << 16
 """The client capability CLIENT_MULTI_STATEMENTS."""
-_LOST = frozenset({2006, 2013, 2014, 2055})
 
 LOCAL_USER = "lossless_local"
 """Socket account for the host's root user, used if MySQL's root has a password (``local_account.py``)."""
@@ -164,12 +163,12 @@ def _kind_of(error: BaseException) -> str:
         if isinstance(cause, (socket.gaierror, OSError)) and not isinstance(cause, ConnectionError):
             return UNREACHABLE
     number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
-    if number in _LOGIN_ERRORS:
+    if number in ER.LOGIN_ERRORS:
         return LOGIN_FAILED
-    if number == 2026:
+    if number == ER.SSL_CONNECTION:
         return TLS_FAILED
     # A connection closed before the login completes indicates a server that is stopping or starting.
-    broke = number in _LOST or any(isinstance(cause, ConnectionError) for cause in chain)
+    broke = number in ER.CONNECTION_LOST or any(isinstance(cause, ConnectionError) for cause in chain)
     return REFUSED if broke else FAILED
 
 
@@ -189,7 +188,7 @@ def _dial(host: str, port: int, within: float) -> socket.socket:
             dialled.close()
             raise ConnectionRefusedError(errno.ECONNREFUSED, "nothing is listening on that port")
     except OSError as error:
-        failed = pymysql.err.OperationalError(2003, f"Can't connect to MySQL server on {host!r} ({error})")
+        failed = pymysql.err.OperationalError(ER.CONN_HOST, f"Can't connect to MySQL server on {host!r} ({error})")
         failed.original_exception = error  # type: ignore[attr-defined]
         raise failed from error
     dialled.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -302,7 +301,12 @@ class Session:
         except (pymysql.err.MySQLError, OSError, RuntimeError) as error:
             kind, text = _kind_of(error), _text(error)
             number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
-            if number in (1045, 1698) and login.unix_socket and login.user == "root" and not login.password:
+            if (
+                number in (ER.ACCESS_DENIED, ER.ACCESS_DENIED_NO_PASSWORD)
+                and login.unix_socket
+                and login.user == "root"
+                and not login.password
+            ):
                 local_login = dataclasses.replace(login, user=LOCAL_USER)
                 # If this login fails too, report root's error: that is the one an operator can fix.
                 with suppress(ConnectFailed):
@@ -522,7 +526,7 @@ class Session:
     def _failure(self, error: Exception, sql: str, took: float, within: float, secret: bool) -> StatementFailed:
         number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
         evidence = {"member": self.name, "statement": sql, "errno": number, "took_ms": round(took * 1000, 1)}
-        lost = number in _LOST or number == 0 or isinstance(error, OSError)
+        lost = number in ER.CONNECTION_LOST or number == 0 or isinstance(error, OSError)
         if not lost:
             text = f"error {number}" if secret else _text(error)
             return StatementFailed(

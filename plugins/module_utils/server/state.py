@@ -11,6 +11,7 @@ import dataclasses
 from typing import Collection, Mapping, Optional, Protocol, Union
 
 from ..gtid import EMPTY, GtidSet
+from ..mysql_errors import ER
 from .dialect import MAX_COPIES, RETRY_FOREVER
 
 ON = "ON"
@@ -21,7 +22,7 @@ DISK, MEMORY, WITNESS = "disk", "memory", "witness"
 ACKNOWLEDGEMENTS = (DISK, MEMORY, WITNESS)
 """Where a database server's acknowledgement is durable: in its relay log, in its memory, or in its sidecar witness."""
 
-WITNESS_FULL = 1021
+WITNESS_FULL = ER.DISK_FULL
 """The receiver error of a witness whose disk is full, or which has reached its size limit: MySQL's ER_DISK_FULL."""
 
 MIGRATION_CHANNEL = "migration"

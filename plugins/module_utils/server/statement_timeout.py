@@ -18,13 +18,14 @@ import functools
 import threading
 from typing import Callable, Optional
 
+from ..mysql_errors import ER
 from .pool import in_background
 from .session import Session, StatementFailed
 
-INTERRUPTED = 1317
+INTERRUPTED = ER.QUERY_INTERRUPTED
 """MySQL's error number for a killed statement."""
 
-NO_SUCH_THREAD = 1094
+NO_SUCH_THREAD = ER.NO_SUCH_THREAD
 
 AGAIN_EVERY = 0.05
 """Interval in seconds between kills. The first kill may arrive before the statement, and have no effect."""

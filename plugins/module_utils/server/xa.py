@@ -11,14 +11,15 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional
 
+from ..mysql_errors import ER
 from . import client_sessions, processlist_query
 from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 
-UNKNOWN_XID = 1397
-_ROLLED_BACK = 1402
+UNKNOWN_XID = ER.XAER_NOTA
+_ROLLED_BACK = ER.XA_RBROLLBACK
 """The response to ending a transaction that had changed nothing."""
-_ACCESS_DENIED = (1227, 1401)
+_ACCESS_DENIED = (ER.SPECIFIC_ACCESS_DENIED, ER.XAER_RMERR)
 """MySQL reports the missing privilege XA_RECOVER_ADMIN as XAER_RMERR."""
 _POLL_INTERVAL = 0.01
 _CLIENTS = """SELECT DISTINCT t.PROCESSLIST_ID AS id FROM performance_schema.threads t

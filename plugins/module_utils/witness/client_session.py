@@ -15,6 +15,7 @@ from typing import Callable, Mapping, Optional
 
 from ..binlog import stream_protocol as protocol
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import out_of_band_heartbeat
 from ..server import witness as verbs
 from ..server.session_variables import WAIT_TIMEOUT
@@ -26,7 +27,6 @@ from .core import Witness
 Row = Optional[Mapping[str, Optional[object]]]
 _TEXT = r"'((?:[^'\\]|\\.)*)'"
 _ESCAPES = {"0": "\0", "n": "\n", "r": "\r", "Z": "\x1a"}
-_DENIED, _UNKNOWN_COMMAND, _FAILED, _UNKNOWN_VARIABLE, _NOT_SUPPORTED, _DUMP_FAILED = 1227, 1047, 1105, 1193, 1235, 1236
 _LOCKING = (CONTROL, REJOIN)
 _ALL = (CONTROL, KEEPER, MONITOR, REJOIN, REPLICATION)
 
@@ -103,18 +103,20 @@ class ClientSession:
             self._require(REPLICATION)
             self._dump(body)
         else:
-            raise _Refused(_UNKNOWN_COMMAND, "a witness does not support this command")
+            raise _Refused(ER.UNKNOWN_COM, "a witness does not support this command")
 
     def _dump(self, body: bytes) -> None:
         log(INFO, f"sending transactions to {self._who['host']}")
         try:
             dump.send(self._wire, self._witness.tail, protocol.requested_without(body), self._witness.source_id)
         except HaError as error:
-            raise _Refused(_DUMP_FAILED, error.message) from error
+            raise _Refused(ER.SOURCE_FATAL_ERROR_READING_BINLOG, error.message) from error
 
     def _require(self, *roles: str) -> None:
         if self._role not in roles:
-            raise _Refused(_DENIED, f"access denied: {self._who['user']} may not do this on a witness")
+            raise _Refused(
+                ER.SPECIFIC_ACCESS_DENIED, f"access denied: {self._who['user']} may not do this on a witness"
+            )
 
     def _statement(self, sql: str) -> Row:
         for pattern, roles, handler in _STATEMENTS:
@@ -122,7 +124,7 @@ class ClientSession:
             if found:
                 self._require(*roles)
                 return handler(self, *(_unescape(text or "") for text in found.groups()))
-        raise _Refused(_NOT_SUPPORTED, "this is a witness, not a database server; try WITNESS STATUS")
+        raise _Refused(ER.NOT_SUPPORTED_YET, "this is a witness, not a database server; try WITNESS STATUS")
 
     # --- statements --------------------------------------------------------------------------------------------------
 
@@ -136,7 +138,9 @@ class ClientSession:
             verbs.RESET: witness.reset,
         }
         if verb != verbs.STATUS and verb not in changes:
-            raise _Refused(_NOT_SUPPORTED, f"unknown statement; use WITNESS {', '.join((verbs.STATUS, *changes))}")
+            raise _Refused(
+                ER.NOT_SUPPORTED_YET, f"unknown statement; use WITNESS {', '.join((verbs.STATUS, *changes))}"
+            )
         if verb != verbs.STATUS or options not in ("", "{}"):
             self._require(CONTROL)
         try:
@@ -146,11 +150,11 @@ class ClientSession:
             log(INFO, f"WITNESS {verb} by {self._who['user']} from {self._who['host']}")
             changes[verb](**given)
         except HaError as error:
-            raise _Refused(_FAILED, error.message) from error
+            raise _Refused(ER.UNKNOWN_ERROR, error.message) from error
         except OSError as error:
-            raise _Refused(_FAILED, f"cannot write to {witness.config.directory}: {error.strerror}") from error
+            raise _Refused(ER.UNKNOWN_ERROR, f"cannot write to {witness.config.directory}: {error.strerror}") from error
         except (AttributeError, RecursionError, TypeError, ValueError) as error:
-            raise _Refused(_FAILED, f"invalid options for WITNESS {verb}") from error
+            raise _Refused(ER.UNKNOWN_ERROR, f"invalid options for WITNESS {verb}") from error
         return {"status": json.dumps(witness.status())}
 
     def publish_heartbeat(self, text: str) -> Row:
@@ -188,7 +192,7 @@ class ClientSession:
             "@master_binlog_checksum": "CRC32",
         }
         if name.lower() not in values:
-            raise _Refused(_UNKNOWN_VARIABLE, "this is a witness, which has no such variable")
+            raise _Refused(ER.UNKNOWN_SYSTEM_VARIABLE, "this is a witness, which has no such variable")
         return {name: values[name.lower()]}
 
 

@@ -16,6 +16,7 @@ from ..binlog import events
 from ..binlog import stream_protocol as protocol
 from ..binlog.stream_relay import RelayCopier
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import CONNECTING, OFF, ON, WITNESS_FULL
 from ..service_log import INFO, WARNING, log
@@ -27,7 +28,7 @@ from .tail import Tail
 CONNECT_TIMEOUT = 4.0
 SILENCE = 8.0
 """Seconds without data after which the source counts as gone: the highest replica_net_timeout that a lease allows."""
-DISK_ERROR, SOURCE_REFUSED, LOST = 1026, 1236, 2013
+DISK_ERROR, SOURCE_REFUSED, LOST = ER.ERROR_ON_WRITE, ER.SOURCE_FATAL_ERROR_READING_BINLOG, ER.SERVER_LOST
 """MySQL's error numbers for these causes."""
 _BUFFER = 2 << 20
 """Holds any event that the copier does not pass on in pieces."""

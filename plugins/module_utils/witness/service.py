@@ -14,6 +14,7 @@ from typing import Callable, Optional, Sequence
 
 from .. import durable_file
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server.witness import VERSION_SUFFIX
 from ..service_log import ERROR, INFO, WARNING, log
 from ..service_runner import argument_parser, exit_code, on_stop_signal
@@ -34,7 +35,6 @@ MAX_SESSIONS = 64
 """For each role, so that clients that leak connections cannot lock out a failover."""
 MAX_THREADS = 512
 """With the limits above, this leaves the receiver enough file descriptors."""
-_ACCESS_DENIED, _TOO_MANY_CONNECTIONS = 1045, 1040
 
 
 class Server:
@@ -139,13 +139,11 @@ class Server:
             self._end_login(number)
         if role is None:
             log(WARNING, f"access denied for {user[:64]!r} from {host}")
-            client.error(_ACCESS_DENIED, f"Access denied for user {user[:64]!r} on the witness")
+            client.error(ER.ACCESS_DENIED, f"Access denied for user {user[:64]!r} on the witness")
             client.flush()
             return None
         if not self._has_room(number, role):
-            client.error(
-                _TOO_MANY_CONNECTIONS, f"Too many connections: the witness serves {MAX_SESSIONS} for each role"
-            )
+            client.error(ER.CON_COUNT, f"Too many connections: the witness serves {MAX_SESSIONS} for each role")
             client.flush()
             return None
         client.admit()

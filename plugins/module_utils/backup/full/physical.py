@@ -19,6 +19,7 @@ from ...clone.progress import Progress
 from ...errors import HaError, defect
 from ...fault_points import reach
 from ...gtid import GtidSet
+from ...mysql_errors import ER
 from ...server.deadline import StallTimeout
 from ...server.executed import executed
 from ...server.session import CloneLogin, Session
@@ -33,7 +34,6 @@ DATA = "data"
 _PLUGIN = "--plugin-load-add=mysql_clone.so"
 _KERNEL_READS_AHEAD = "--innodb-read-ahead-threshold=0"
 """This server reads through the page cache. InnoDB's own read-ahead would make reading each table a third slower."""
-_WRONG_PATH = 1525
 _INSTANCE_FILES = ("auto.cnf", "#innodb_temp")
 """Files of the temporary server that any mysqld recreates. The same goes for .pem files and relay logs."""
 
@@ -117,7 +117,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
             report_progress=report_progress,
         )
     except HaError as error:
-        if error.evidence.get("errno") != _WRONG_PATH:
+        if error.evidence.get("errno") != ER.WRONG_VALUE:
             raise
         raise HaError(
             "tablespace_outside",

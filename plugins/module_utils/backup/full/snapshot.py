@@ -14,13 +14,13 @@ from typing import Callable, Iterator, NamedTuple, Optional, Protocol, Sequence
 
 from ...errors import HaError
 from ...gtid import GtidSet
+from ...mysql_errors import ER
 from ...server import processlist_query, xa
 from ...server.executed import executed
 from ...server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ...server.session import Session, StatementFailed
 
 _LOCK_POLICY = LockPolicy(attempts=6, long_statement=2, alternative="the method clone")
-_ER_LOCK_WAIT_TIMEOUT = 1205
 _OPENED_WITHIN = 10.0
 _POLL_INTERVAL = 0.12
 """InnoDB refreshes INNODB_TRX only if it has not been read for 0.1 s."""
@@ -107,7 +107,7 @@ def backup_lock(session: Session, *, within: float) -> Iterator[BackupLock]:
     try:
         session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_TIMEOUT + within)
     except StatementFailed as error:
-        if error.errno != _ER_LOCK_WAIT_TIMEOUT:
+        if error.errno != ER.LOCK_WAIT_TIMEOUT:
             raise
         raise HaError(
             "ddl_at_work",

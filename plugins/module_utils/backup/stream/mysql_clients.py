@@ -14,6 +14,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ... import commands
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...server import dialect
 from ...server.session import ConnectFailed, Login, Row, StatementFailed
 from ...server.state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, TLS_FAILED, Member
@@ -22,7 +23,6 @@ from ..programs import environment, find, option_file, version_in
 
 _INSTALL_HINT = "The package is mysql-server-core on Debian and Ubuntu, mysql on RHEL; its service is not needed."
 _VERSION_WITHIN = 20.0
-_TLS_FAILED = 2026
 _CLIENT_ERRORS = range(2000, 3000)
 """Error numbers of the client, which no server sends."""
 
@@ -109,8 +109,8 @@ class MysqlCliSession:
             self.close()
             kind = FAILED
             if error.errno:
-                kind = TLS_FAILED if error.errno == _TLS_FAILED else LOGIN_FAILED
-            if error.errno != _TLS_FAILED and error.errno in _CLIENT_ERRORS:
+                kind = TLS_FAILED if error.errno == ER.SSL_CONNECTION else LOGIN_FAILED
+            if error.errno != ER.SSL_CONNECTION and error.errno in _CLIENT_ERRORS:
                 kind = FAILED
             raise _not_connected(member, kind, error.message, error.errno) from error
         why = dialect.unsupported(self.version, "")

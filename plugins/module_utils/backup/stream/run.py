@@ -15,6 +15,7 @@ from typing import Callable, Optional, Sequence, Union
 
 from ...binlog.stream_copier import Copier
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...refusal import Refusal
 from ...server.session import StatementFailed
 from ...server.state import Member
@@ -260,5 +261,5 @@ class BinlogArchiver:
 def _lacks_privilege(error: HaError) -> bool:
     """Return whether a privilege is missing. Without REPLICATION SLAVE, the error is that of a wrong password."""
     if isinstance(error, StatementFailed):
-        return error.errno == 1227
+        return error.errno == ER.SPECIFIC_ACCESS_DENIED
     return error.code == "stream_refused" and "Access denied" in error.message

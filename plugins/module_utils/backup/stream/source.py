@@ -13,6 +13,7 @@ from typing import Any, Callable, Mapping, Optional, Protocol, Sequence, Union
 
 from ...errors import HaError
 from ...gtid import GtidSet
+from ...mysql_errors import ER
 from ...server import schema
 from ...server.pool import in_parallel
 from ...server.read import IN_QUORUM
@@ -43,7 +44,7 @@ _MIGRATES = (
 )
 _NEEDS_OPERATOR = (LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED)
 """These failures do not clear up without an operator."""
-_DENIED = 1142
+_DENIED = ER.TABLEACCESS_DENIED
 """An account without privileges gets this error even for a table that does not exist."""
 _WRITABLE = "SELECT @@GLOBAL.server_uuid AS uuid, @@GLOBAL.super_read_only = 0 AND @@GLOBAL.read_only = 0 AS writable"
 

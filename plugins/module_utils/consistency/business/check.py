@@ -21,6 +21,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...rows.session_settings import reading
 from ...server.session import Session, StatementFailed
 from ..failures import AHEAD
@@ -52,7 +53,7 @@ _SETTINGS: Mapping[str, Any] = {
     "sql_auto_is_null": 0,
     "completion_type": "NO_CHAIN",  # ROLLBACK ends the snapshot without starting a new transaction
 }
-_SYNTAX = 1064
+_SYNTAX = ER.PARSE_ERROR
 """ER_PARSE_ERROR. Its message quotes the assertion's statement, which contains no row values."""
 _NOTHING = Comparison(0)
 

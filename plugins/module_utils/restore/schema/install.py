@@ -8,6 +8,7 @@ import json
 from typing import Collection, Optional
 
 from ...binlog.statement_names import TableName
+from ...mysql_errors import ER
 from ...server.session import StatementFailed
 from ..object_names import shown
 from ..table.definition import identifier, quote_table
@@ -18,7 +19,6 @@ from .staging import Staging
 from .survey import Survey
 
 _ACCOUNT = "SELECT 1 FROM mysql.user WHERE User = %s AND Host = %s"
-_NO_SUCH_ROUTINE = 1305
 _KEPT = (
     "CREATE TABLE IF NOT EXISTS {} (id INT AUTO_INCREMENT PRIMARY KEY, kind VARCHAR(16) NOT NULL,"
     " name VARCHAR(64) NOT NULL, statement LONGBLOB NOT NULL, settings TEXT NOT NULL, state VARCHAR(16) NOT NULL,"
@@ -144,7 +144,7 @@ def settle(primary: Staging, journal: notes.Notes) -> list[str]:
                     remarks.append(f"{grant.account} no longer exists, so it has no grant on {shown(routine)}.")
         except StatementFailed as error:
             # The run was interrupted before it created the routine. The note is for the run that does.
-            if error.errno != _NO_SUCH_ROUTINE:
+            if error.errno != ER.SP_DOES_NOT_EXIST:
                 raise
         else:
             journal.remove(notes.GRANTS, key)

@@ -12,6 +12,7 @@ from typing import Optional, Sequence
 
 from ...binlog.statement_names import TableName
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...server import schema
 from ...server.accounts import random_password
 from ...server.session import Login, Session, StatementFailed
@@ -20,7 +21,6 @@ from . import names
 from .definition import quote_table
 
 _ACKNOWLEDGED_WITHIN = 5.0
-_ROW_IS_LOCKED, _NO_SUCH_SESSION = 1205, 1094
 _CONNECTED = "SELECT ID AS id FROM performance_schema.processlist WHERE USER = %s"
 _LEFT_BEHIND = (
     "SELECT User AS user, Host AS host FROM mysql.user WHERE LEFT(User, %s) = %s"
@@ -34,7 +34,7 @@ def commit_is_acknowledged(login: Login, term: int, *, within: float) -> bool:
     try:
         schema.write_heartbeat(session, term, within=min(within, _ACKNOWLEDGED_WITHIN))
     except StatementFailed as error:
-        if error.code != "deadline_exceeded" and error.errno != _ROW_IS_LOCKED:
+        if error.code != "deadline_exceeded" and error.errno != ER.LOCK_WAIT_TIMEOUT:
             raise
         return False
     finally:
@@ -92,5 +92,5 @@ def _end_sessions(session: Session, user: str, within: float) -> None:
         try:
             session.execute(f"KILL {int(row['id'])}", within=within)
         except StatementFailed as error:
-            if error.errno != _NO_SUCH_SESSION:
+            if error.errno != ER.NO_SUCH_THREAD:
                 raise

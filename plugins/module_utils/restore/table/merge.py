@@ -7,6 +7,7 @@ import time
 from typing import Callable, Sequence
 
 from ...consistency.queries import Table
+from ...mysql_errors import ER
 from ...rows import literals
 from ...rows.lookup import quoted, within
 from ...server.session import StatementFailed
@@ -18,9 +19,8 @@ from .primary import PrimaryConnection
 from .send import WRITE_SETTINGS
 
 _TRIES = 5
-_RETRYABLE = frozenset({1062, 1205, 1213})
+_RETRYABLE = frozenset({ER.DUP_ENTRY, ER.LOCK_WAIT_TIMEOUT, ER.LOCK_DEADLOCK})
 """Errors to retry: another client has inserted or locked such a row in the meantime."""
-_NO_PARENT = 1452
 
 
 class Merge:
@@ -85,7 +85,7 @@ class Merge:
         try:
             return self._insert_with_retry(sql, values)
         except StatementFailed as error:
-            if error.errno != _NO_PARENT or not self._parents:
+            if error.errno != ER.NO_REFERENCED_ROW_2 or not self._parents:
                 raise
         checkpoint.waiting = True
         return self._insert_with_retry(f"{sql} AND {self._parents}", values)

@@ -8,6 +8,7 @@ from typing import Mapping, Optional, TypeVar, cast
 
 from ...binlog.statement_names import TableName
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...rows import session_settings
 from ...rows.chunks import COUNT
 from ...rows.session_settings import NO_EXECUTION_LIMIT
@@ -29,7 +30,6 @@ _GROUP_PRIMARY = (
     "SELECT 1 FROM performance_schema.replication_group_members"
     " WHERE MEMBER_ID = @@GLOBAL.server_uuid AND MEMBER_STATE = 'ONLINE' AND MEMBER_ROLE = 'PRIMARY'"
 )
-_LOCK_WAIT_TIMEOUT = 1205
 _COUNT_TIMEOUT = StallTimeout(600)
 """Timeout in seconds for counting a table's rows."""
 
@@ -92,7 +92,7 @@ class PrimaryConnection:
         try:
             self.session.execute(sql, within=self.within)
         except StatementFailed as error:
-            if error.errno != _LOCK_WAIT_TIMEOUT:
+            if error.errno != ER.LOCK_WAIT_TIMEOUT:
                 raise
             raise HaError(
                 "recover_table_in_use",

@@ -12,6 +12,7 @@ from typing import Callable, Mapping
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError
+from ...mysql_errors import ER
 from ...rows.layout_reader import read_layout
 from ...rows.lookup import Range, Statement, within
 from ...server.session import Session, StatementFailed
@@ -24,7 +25,6 @@ KEEP_UP_EVERY = 16 << 20
 """Bytes sent between two waits for the replicas."""
 WRITE_SETTINGS: Mapping[str, str] = {"sql_mode": "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO"}
 """Session settings that write each row unchanged, however unusual. Checksums detect any value the server alters."""
-_READ_ONLY, _TOO_LARGE = 1290, 1153
 
 
 def send(
@@ -117,7 +117,7 @@ def _too_large(table: Table, length: int, packet: int) -> HaError:
 
 
 def _interrupted(error: StatementFailed, staging: Table) -> HaError:
-    why = "the server is no longer the primary" if error.errno == _READ_ONLY else error.message
+    why = "the server is no longer the primary" if error.errno == ER.OPTION_PREVENTS_STATEMENT else error.message
     return HaError(
         "recover_interrupted",
         f"the transfer of rows to {staging} was interrupted: {why}",
