@@ -13,7 +13,17 @@ from typing import Any, Mapping, Optional, Sequence, Union
 
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal, is_operator_name
-from ..server.state import NOT_SUPPORTED, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
+from ..server.state import (
+    NOT_SUPPORTED,
+    ON,
+    REFUSED,
+    Member,
+    NoAnswer,
+    Observation,
+    ServerState,
+    TermRow,
+    database_servers,
+)
 from ..topology import diagnose as verdicts
 from ..topology import durability, unreplicated
 from ..topology.diagnose import Diagnosis
@@ -146,7 +156,7 @@ def marked_never_promote(term: TermRow, members: Sequence[Member]) -> frozenset[
 
     Both are consulted because the caller's list may be out of date.
     """
-    return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay or m.witness)
+    return frozenset(m.name for m in (*members, *term.members) if m.promotion_obstacle)
 
 
 def in_primary_city(term: TermRow, server_uuid: str) -> bool:
@@ -475,7 +485,7 @@ def _emergency_problems(
         reasons.append(other_city_needs_approval(term, sorted(reachable)))
     if request.primary in reachable and observation.states[request.primary].witness:
         reasons.append(_witness_named(request.primary))
-    if all(observation.states[name].witness for name in reachable):
+    if not reachable.keys() & observation.database_servers:
         reasons.append(
             make_reason(
                 "no_candidate",
@@ -607,7 +617,7 @@ def source_of(replica: ServerState, term: TermRow) -> Member:
     receiver = sidecar.receiver if sidecar and sidecar.receiver else replica.receiver
     address = (receiver.source_host, receiver.source_port) if receiver else None
     primary = next(m for m in term.members if m.server_uuid == term.primary_uuid)
-    return next((m for m in term.members if (m.host, m.replication_port) == address and not m.witness), primary)
+    return next((m for m in database_servers(term.members) if (m.host, m.replication_port) == address), primary)
 
 
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:

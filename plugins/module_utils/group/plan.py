@@ -17,7 +17,7 @@ import dataclasses
 from typing import Iterator, Optional, Union
 
 from ..refusal import Reason, Refusal
-from ..server.state import ON
+from ..server.state import ON, database_servers
 from . import preflight, recovery, settings, steps, switchover, writers
 from .desired_state import ABSENT, PRESENT, SWITCHED_OVER, DesiredState
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, RECOVERING, SINGLE_PRIMARY, UNREACHABLE, Instance, Node, Snapshot
@@ -164,7 +164,7 @@ class _Planner:
 
     def _objections(self) -> Iterator[Reason]:
         snapshot, desired, source = self.snapshot, self.desired, self.source
-        special = ", ".join(m.name for m in snapshot.members if m.never_promote or m.replication_delay)
+        special = ", ".join(m.name for m in database_servers(snapshot.members) if m.promotion_obstacle)
         if special:
             message = f"{special}: never_promote and replication_delay are not supported: a group may elect any member"
             yield Reason("cluster_option_invalid", message, {}, "Remove them. A low priority makes election unlikely.")

@@ -13,6 +13,7 @@ from ..gtid import GtidSet
 from ..refusal import Reason, is_operator_name
 from ..server import settings as server_settings
 from ..server.dialect import Dialect, version_tuple
+from ..server.state import database_servers
 from . import recovery, settings
 from .desired_state import DesiredState
 from .state import MULTI_PRIMARY, Node, Snapshot, Tables
@@ -178,7 +179,7 @@ def check_new_group(snapshot: Snapshot, desired: DesiredState, seed: Node) -> It
             next_step="First run the playbook lossless.mysql_ha.site for the semi-sync cluster, without witness hosts"
             " and with mysql_ha_acknowledgement set to disk.",
         )
-    missing = [each.name for each in registered if not each.witness and not snapshot.by_uuid(each.server_uuid)]
+    missing = [each.name for each in database_servers(registered) if not snapshot.by_uuid(each.server_uuid)]
     if missing and not snapshot.silent:
         yield Reason(
             "members_unread",

@@ -61,7 +61,7 @@ class Row:
 class Status:
     """A cluster's status.
 
-    ``tolerates``: how many more members may fail at once. ``witness``: the member whose view this is. ``tables``:
+    ``tolerates``: how many more members may fail at once. ``reporter``: the member whose view this is. ``tables``:
     problems with the application tables and events.
     """
 
@@ -69,7 +69,7 @@ class Status:
     state: str
     tolerates: int
     rows: tuple[Row, ...]
-    witness: Optional[Node]
+    reporter: Optional[Node]
     tables: tuple[str, ...]
 
     @property
@@ -94,8 +94,8 @@ class Status:
 
 def judge(snapshot: Snapshot) -> Status:
     source = snapshot.source
-    witness = source or next((each for each in snapshot.nodes.values() if each.active), None)
-    rows = tuple(_rows(snapshot, witness))
+    reporter = source or next((each for each in snapshot.nodes.values() if each.active), None)
+    rows = tuple(_rows(snapshot, reporter))
     online = sum(each.state == ONLINE for each in rows)
     tolerates = max(online - len(source.view) // 2 - 1, 0) if source else 0
     if snapshot.apart:
@@ -105,9 +105,9 @@ def judge(snapshot: Snapshot) -> Status:
     elif source:
         state = OK + ("" if tolerates else "_NO_TOLERANCE") + ("_PARTIAL" if online < len(rows) else "")
     else:
-        state = NO_QUORUM if witness else OFFLINE if snapshot.nodes else UNREACHABLE
+        state = NO_QUORUM if reporter else OFFLINE if snapshot.nodes else UNREACHABLE
     tables = [each.message for each in preflight.check_tables(source.tables, source.mode)] if source else []
-    return Status(snapshot.cluster, state, tolerates, rows, witness, (*tables, *_events(snapshot)))
+    return Status(snapshot.cluster, state, tolerates, rows, reporter, (*tables, *_events(snapshot)))
 
 
 def _writes_fail(rows: Sequence[Row]) -> bool:
@@ -137,8 +137,8 @@ def _events(snapshot: Snapshot) -> Iterator[str]:
         yield f"events that are enabled on several primaries run on each: {preflight.listed(several)}"
 
 
-def _rows(snapshot: Snapshot, witness: Optional[Node]) -> Iterator[Row]:
-    peers = {each.address: each for each in witness.view} if witness else {}
+def _rows(snapshot: Snapshot, reporter: Optional[Node]) -> Iterator[Row]:
+    peers = {each.address: each for each in reporter.view} if reporter else {}
     instances = snapshot.metadata.instances if snapshot.metadata else ()
     registered = {each.name: each.address for each in instances}
     left = dict.fromkeys([*peers, *(each.address for each in instances)])
@@ -250,21 +250,21 @@ def next_step(status: Status, snapshot: Snapshot) -> str:
 
 
 def as_shell(status: Status) -> dict[str, Any]:
-    witness, primary = status.witness, status.primary
-    several = witness is not None and witness.mode == MULTI_PRIMARY
+    reporter, primary = status.reporter, status.primary
+    several = reporter is not None and reporter.mode == MULTI_PRIMARY
     return {
         "clusterName": status.cluster,
         "defaultReplicaSet": {
             "name": "default",
             **({"primary": primary.address} if primary and not several else {}),
-            "ssl": witness.variables.get("ssl_mode") if witness else None,
+            "ssl": reporter.variables.get("ssl_mode") if reporter else None,
             "status": status.state,
             "statusText": status.text,
             "topology": {each.address: _as_shell(each) for each in status.rows},
-            "topologyMode": ("Multi-Primary" if several else "Single-Primary") if witness else None,
+            "topologyMode": ("Multi-Primary" if several else "Single-Primary") if reporter else None,
             **({"clusterErrors": list(status.tables)} if status.tables else {}),
         },
-        "groupInformationSourceMember": witness.address if witness else None,
+        "groupInformationSourceMember": reporter.address if reporter else None,
     }
 
 

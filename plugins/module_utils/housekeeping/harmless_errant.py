@@ -15,7 +15,7 @@ from ..gtid import EMPTY, GtidSet
 from ..server import binlog_listing, locks, schema
 from ..server.executed import executed
 from ..server.session import ConnectFailed, Row, Session, get_dialect
-from ..server.state import Member
+from ..server.state import REPLICA, Member
 from .config import WITHIN
 
 MOST = 10_000
@@ -83,7 +83,7 @@ class HarmlessErrant:
         if not rows or locks.is_held(local, cluster, within=WITHIN):
             return False
         term = schema.term_from_row(rows[0])
-        others = [m for m in term.members if not (m.witness or m.read_replica) and m.server_uuid != server_uuid]
+        others = [m for m in term.members if m.role == REPLICA and m.server_uuid != server_uuid]
         for member in sorted(others, key=lambda each: each.server_uuid != term.primary_uuid):
             with contextlib.suppress(ConnectFailed), contextlib.closing(self._connect(member)) as session:
                 seen = session.one(_PEER, within=WITHIN)

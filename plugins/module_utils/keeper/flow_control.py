@@ -13,7 +13,7 @@ from ..flow_control.override import Override
 from ..flow_control.plan import Throttle, next_throttle
 from ..flow_control.poller import WITHIN, Poller
 from ..server.locks import CATCH_UP_PREFIX, CAUGHT_UP
-from ..server.state import Member, TermRow
+from ..server.state import REPLICA, Member, TermRow
 from .heartbeat import Clock, LocalState, Open, Worker
 from .lease import Facts, Timing, evidence
 from .replica_poller import QuorumState
@@ -45,7 +45,7 @@ def release(directory: str, session: Open) -> None:
 def needed_for_failover(row: TermRow) -> list[Member]:
     """Return the servers that are yet to be registered, if a new primary would have too few replicas without them."""
     others = (each for each in row.members if each.server_uuid != row.primary_uuid and row.n <= row.k)
-    return [each for each in others if not (each.acknowledges or each.read_replica or each.out or each.witness)]
+    return [each for each in others if each.role == REPLICA and not (each.acknowledges or each.out)]
 
 
 class FlowControl(Worker):

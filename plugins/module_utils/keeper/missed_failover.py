@@ -17,7 +17,7 @@ from ..errors import HaError
 from ..server import schema
 from ..server.pool import in_parallel
 from ..server.session import Session
-from ..server.state import OFF, ON, Member, TermRow
+from ..server.state import OFF, ON, Member, TermRow, database_servers
 from .heartbeat import Clock, LocalState, Open, Worker
 from .replica import QUERY_TIMEOUT, RECONNECT_GRACE, Sample, read_sample
 from .restart import systemctl
@@ -95,7 +95,7 @@ class MissedFailover(Worker):
         own = read_term(self.session())
         if own is None:
             return
-        servers = [m for m in own.members if m.server_uuid != local.server_uuid and not m.witness]
+        servers = [m for m in database_servers(own.members) if m.server_uuid != local.server_uuid]
         peers = {m.name: functools.partial(self._ask, m) for m in servers}
         answers = in_parallel(peers, within=2 * QUERY_TIMEOUT).values()
         missed = missed_term(local, own, (each for each in answers if isinstance(each, TermRow)))

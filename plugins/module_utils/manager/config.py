@@ -18,7 +18,7 @@ from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING, Request
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
-from ..server.state import ACKNOWLEDGEMENTS, WITHDRAWN, Member
+from ..server.state import ACKNOWLEDGEMENTS, DELAYED, WITHDRAWN, Member
 from . import hook_template, verdict
 from .backup_hosts import BackupHost, registered
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
@@ -383,7 +383,8 @@ def _members(document: Document, place: KeyPath, entries: list[Any]) -> tuple[tu
         if values["witness"]:
             values["replication_port"] = values["port"]
         members.append(Member(**values))
-    if all(m.name in never or m.never_promote or m.witness for m in members):
+    # A stored configuration that excludes all but a delayed member stays valid.
+    if all(m.name in never or m.promotion_obstacle not in ("", DELAYED) for m in members):
         raise document.invalid(where, "all members are excluded from promotion: set automatic to false instead")
     return tuple(members), tuple(never)
 

@@ -22,7 +22,7 @@ from ..clone.progress import LOCAL
 from ..errors import HaError
 from ..refusal import Reason
 from ..server import host_report, keeper_report, schema
-from ..server.state import PENDING, HostReport, Observation, WitnessTail
+from ..server.state import PENDING, HostReport, Observation, WitnessTail, database_servers
 from ..topology import unreplicated, witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
@@ -153,7 +153,7 @@ def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) ->
         return {}
     counted = {m.server_uuid for m in term.acknowledgers} | {term.primary_uuid}
     states = observation.states
-    others = [s for s in states.values() if s.server_uuid not in counted and not s.witness]
+    others = [s for s in database_servers(states.values()) if s.server_uuid not in counted]
     doing = {}
     if others and found.primary in states:
         returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=TIMEOUT)) or {}

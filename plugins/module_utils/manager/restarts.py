@@ -35,7 +35,7 @@ def update(
     returned = known.reachable is not None and samples.keys() - known.reachable
     failure, booting = answers.get(primary), False
     if term is not None and isinstance(failure, PollFailure) and failure.kind == REFUSED:
-        registered = {m.server_uuid for m in term.acknowledgers if not m.witness}
+        registered = {m.server_uuid for m in term.acknowledging_servers}
         replicas = [s for s in samples.values() if s.server_uuid in registered]
         booting = bool(replicas) and all(s.source_uuid == term.primary_uuid and not s.last_queued for s in replicas)
     since = (known.booting_since or now) if booting else None

@@ -28,7 +28,7 @@ import math
 from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from ..mysql_errors import ER
-from ..server.state import CONNECTING, ON, REFUSED, TermRow, never_acknowledged
+from ..server.state import CONNECTING, ON, REFUSED, TermRow, database_servers, never_acknowledged
 from ..topology.durability import freeze_required
 from .sample import PollFailure, Sample
 
@@ -214,7 +214,7 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
     marks = {name: _update_member(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
     # The rollback of a migration drops the records on all servers.
     known = watched.term
-    if known and {m.name for m in known.members if not m.witness} <= set(_without_schema(marks)):
+    if known and {m.name for m in database_servers(known.members)} <= set(_without_schema(marks)):
         known = None
     term = _newest_record(known, [m.answer for m in marks.values() if isinstance(m.answer, Sample)])
     marks = {name: _accept_registered(mark, term) for name, mark in marks.items()}

@@ -84,10 +84,7 @@ class Migration:
         """Return a pool of the database servers, their sidecars and the witnesses."""
         desired = self.desired
         port = desired.sidecar_port if desired and desired.acknowledgement == WITNESS else 0
-        members = [
-            dataclasses.replace(each, sidecar_port=port) if each.acknowledges and not each.witness else each
-            for each in (desired.members if desired else self.members)
-        ]
+        members = [each.with_sidecar(port) for each in (desired.members if desired else self.members)]
         return contextlib.closing(Members(members, self.admin, connect_within=QUICKLY, witnesses=True))
 
     @contextlib.contextmanager

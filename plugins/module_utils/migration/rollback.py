@@ -106,7 +106,7 @@ def _primary(observation: Observation) -> ServerState:
     :raises HaError: ``member_does_not_answer``.
     """
     name, _uuid = primary_of_record(observation)
-    servers = [each for each in observation.states.values() if not each.witness]
+    servers = list(observation.database_servers.values())
     if not servers:
         raise HaError("member_does_not_answer", "no member is reachable", next_step=observation.next_step)
     return max(servers, key=lambda each: (each.name == name, len(each.executed)))
@@ -120,7 +120,7 @@ class _Cluster:
         self.observation = pool.observe(within=QUICKLY)
         self.primary = pool.session(_primary(self.observation).name)
         self.internal = GtidSet.parse(checkpoint.restored.get(INTERNAL, ""))
-        self._servers = [each for each in self.observation.states.values() if not each.witness]
+        self._servers = list(self.observation.database_servers.values())
         self._login = dataclasses.replace(migration.login, ca=migration.admin.ca)
 
     def _group_peers(self) -> list[Session]:

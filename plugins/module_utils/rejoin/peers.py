@@ -64,7 +64,7 @@ def _is_failing_over(peers: Members, observation: Observation, cluster: str) -> 
     term = observation.term
     if term is None or observation.by_uuid(term.primary_uuid) or not verdict.signs_of_failover(term, observation):
         return False
-    servers = [state.name for state in observation.states.values() if not state.witness]
+    servers = list(observation.database_servers)
     held = peers.on_each(servers, lambda each: locks.is_held(each, cluster, within=POLL_TIMEOUT), within=POLL_TIMEOUT)
     return True in held.values()
 

@@ -12,7 +12,7 @@ import dataclasses
 from typing import Optional, Union
 
 from ..refusal import Reason, Refusal, is_operator_name
-from ..server.state import Member, ServerState, TermRow
+from ..server.state import Member, ServerState, TermRow, database_servers
 from ..topology import durability, lineage
 from ..topology.proof import UNPROVEN
 from . import refusals, steps
@@ -73,7 +73,7 @@ def _survivor(term: TermRow, left: list[ServerState]) -> Optional[ServerState]:
         return None
     if primary and primary.writable:
         return primary
-    complete = [s for s in left if not s.witness and all(other.received <= s.received for other in left)]
+    complete = [s for s in database_servers(left) if all(other.received <= s.received for other in left)]
     return primary if primary in complete else next(iter(complete), None)
 
 

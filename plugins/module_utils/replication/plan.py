@@ -32,7 +32,18 @@ from ..mysql_errors import ER
 from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
-from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
+from ..server.state import (
+    CONNECTING,
+    DIFFERENT,
+    OFF,
+    ON,
+    PENDING,
+    TO_BE_CLONED,
+    Member,
+    ServerState,
+    TermRow,
+    database_servers,
+)
 from ..server.unfit_tables import check_engines, table_findings
 from ..topology import reattachment
 from ..topology.durability import availability_risks, format_acknowledgement
@@ -278,8 +289,8 @@ class Planner:
     def _base(self) -> Optional[GtidSet]:
         """Return where a witness may begin; None while a database server in the quorum is unreachable."""
         if self.term is None:
-            return witness_plan.base(self.primary, [s for s in self.acknowledgers if not s.witness])
-        servers = [self.situation.observation.by_uuid(uuid) for uuid, m in self.registered.items() if not m.witness]
+            return witness_plan.base(self.primary, database_servers(self.acknowledgers))
+        servers = [self.situation.observation.by_uuid(m.server_uuid) for m in self.term.acknowledging_servers]
         return witness_plan.base(self.primary, servers)
 
     def _start_stopped_threads(self, state: ServerState) -> Optional[Decision]:
@@ -439,7 +450,7 @@ class Planner:
         return self._data_to_overwrite(state) is not None
 
     def _registered_to_clone(self) -> list[ServerState]:
-        servers = (s for s in self.acknowledgers if s.server_uuid in self.registered and not s.witness)
+        servers = (s for s in database_servers(self.acknowledgers) if s.server_uuid in self.registered)
         return sorted(filter(self._needs_clone, servers), key=self._acknowledging)
 
     def _clone_registered(self) -> Optional[Decision]:
@@ -468,7 +479,7 @@ class Planner:
         acknowledging = [s for s in attached if self._acknowledging(s) and s.server_uuid in self.registered]
         spare = self.term is None or len(acknowledging) > self._k
         donors = donors_in_order(
-            [s for s in attached if not s.witness and not self._needs_clone(s)],
+            [s for s in database_servers(attached) if not self._needs_clone(s)],
             {s.name for s in acknowledging},
             self.primary,
             spare=spare,

@@ -24,6 +24,7 @@ from ..server.state import (
     NoAnswer,
     ServerState,
     TermRow,
+    database_servers,
 )
 from ..server.unfit_tables import check_engines
 from ..topology import diagnose, durability, lineage, reattachment
@@ -157,7 +158,7 @@ def check_not_blocked(primary: ServerState, names: Sequence[str]) -> Optional[Re
 def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     """Check that a server can be promoted. This is about the inventory, so members out of service count."""
     others = [m for m in desired.members if m.name != primary.name and not m.read_replica]
-    if others and all(m.never_promote or m.witness for m in others):
+    if others and all(m.promotion_obstacle for m in others):
         yield _reason(
             "nothing_promotable",
             f"no replica could replace {primary.name}: every semi-sync replica is marked never_promote or is a witness",
@@ -165,14 +166,10 @@ def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -
             never=[m.name for m in others],
         )
     first = desired.member(desired.primary)
-    if (
-        situation.term is None
-        and first is not None
-        and (first.never_promote or first.replication_delay or first.witness)
-    ):
+    if situation.term is None and first is not None and first.promotion_obstacle:
         yield _reason(
             "never_promoted",
-            f"{first.name} is named as the first primary, but is delayed, a witness or marked never_promote",
+            f"{first.name} is named as the first primary, but is {first.promotion_obstacle}",
             "Name another server, or remove the setting.",
             member=first.name,
         )
@@ -580,7 +577,7 @@ def check_replica(
 
 
 def _lacking_purged(situation: Situation, desired: DesiredState, primary: ServerState) -> list[str]:
-    states = (situation.state(each.name) for each in desired.members if not each.witness)
+    states = (situation.state(each.name) for each in database_servers(desired.members))
     return [state.name for state in states if state and primary.purged - state.stored]
 
 

@@ -225,12 +225,7 @@ class _SituationReader:
         self._options = options
         self._connect_timeout = connect_timeout
         port = desired.sidecar_port if desired.acknowledgement == WITNESS else 0
-        self.pool = self._pool(
-            [
-                dataclasses.replace(m, sidecar_port=port) if port and m.acknowledges and not m.witness else m
-                for m in members
-            ]
-        )
+        self.pool = self._pool([m.with_sidecar(port) for m in members])
 
     def _pool(self, members: Sequence[Member]) -> Members:
         return Members(

@@ -8,7 +8,7 @@ from typing import Iterator, Optional, Sequence
 
 from ..gtid import GtidSet
 from ..refusal import Reason
-from ..server.state import WITNESS, Member, NoAnswer, ServerState, TermRow
+from ..server.state import REPLICA, WITNESS, Member, NoAnswer, ServerState, TermRow, database_servers
 from .situation import DesiredState, Situation
 
 
@@ -45,7 +45,7 @@ def with_sidecar(
     :param recorded: its entry in the current record.
     :param settled: it has no acknowledgement in a sidecar to lose: it is not registered, or has every commit by then.
     """
-    wanted = desired.acknowledgement == WITNESS and not member.read_replica and not member.witness
+    wanted = desired.acknowledgement == WITNESS and member.role == REPLICA
     port, uuid = (recorded.sidecar_port, recorded.sidecar_uuid) if recorded else (0, "")
     sidecar = state.sidecar if state else None
     if isinstance(sidecar, ServerState) and sidecar.server_uuid == uuid:
@@ -85,7 +85,7 @@ def refusals(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
             )
     if not adds_witnesses(situation.term, desired):
         return
-    silent = sorted(m.name for m in desired.members if not m.witness and m.name in situation.observation.silent)
+    silent = sorted(m.name for m in database_servers(desired.members) if m.name in situation.observation.silent)
     outdated = sorted({client for facts in situation.facts.values() for client in facts.outdated_services})
     if outdated or (silent and situation.term):
         what = [f"{client} is of an earlier release" for client in outdated]

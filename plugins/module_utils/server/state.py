@@ -8,7 +8,7 @@ by the clock that the field names. Durations are seconds unless the name ends in
 from __future__ import annotations
 
 import dataclasses
-from typing import Collection, Mapping, Optional, Protocol, Union
+from typing import Collection, Iterable, Mapping, Optional, Protocol, TypeVar, Union
 
 from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
@@ -21,6 +21,10 @@ OFF = "OFF"
 DISK, MEMORY, WITNESS = "disk", "memory", "witness"
 ACKNOWLEDGEMENTS = (DISK, MEMORY, WITNESS)
 """Where a database server's acknowledgement is durable: in its relay log, in its memory, or in its sidecar witness."""
+
+REPLICA, READ_REPLICA = "replica", "read_replica"
+"""With ``WITNESS``, the roles of a member. A replica acknowledges once it is registered, and may be the primary."""
+DELAYED = "delayed"
 
 WITNESS_FULL = ER.DISK_FULL
 """The receiver error of a witness whose disk is full, or which has reached its size limit: MySQL's ER_DISK_FULL."""
@@ -62,9 +66,26 @@ class Member:
     sidecar_uuid: str = ""
 
     @property
+    def role(self) -> str:
+        return WITNESS if self.witness else READ_REPLICA if self.read_replica else REPLICA
+
+    @property
+    def promotion_obstacle(self) -> str:
+        """Return why it is never elected, to follow "NAME is"; empty if it may be while it acknowledges."""
+        reasons = {
+            "a witness": self.witness,
+            "marked never_promote": self.never_promote,
+            DELAYED: self.replication_delay,
+        }
+        return next((reason for reason, holds in reasons.items() if holds), "")
+
+    @property
     def promotable(self) -> bool:
-        """Return whether its configuration allows it to be elected."""
-        return self.acknowledges and not self.never_promote and not self.replication_delay and not self.witness
+        return self.acknowledges and not self.promotion_obstacle
+
+    def with_sidecar(self, port: int) -> Member:
+        """Return it with a sidecar on this port, if it is a database server that acknowledges."""
+        return dataclasses.replace(self, sidecar_port=port) if port and self.acknowledges and not self.witness else self
 
 
 @dataclasses.dataclass(frozen=True)
@@ -167,6 +188,10 @@ class TermRow:
     @property
     def n(self) -> int:
         return len(self.acknowledgers)
+
+    @property
+    def acknowledging_servers(self) -> list[Member]:
+        return database_servers(self.acknowledgers)
 
     @property
     def witnesses(self) -> tuple[Member, ...]:
@@ -453,6 +478,14 @@ class ServerState:
         return bool(self.receiver and self.receiver.state != OFF and self.receiver.source_uuid == server_uuid)
 
 
+Listed = TypeVar("Listed", Member, ServerState)
+
+
+def database_servers(members: Iterable[Listed]) -> list[Listed]:
+    """Return those that are not witnesses."""
+    return [each for each in members if not each.witness]
+
+
 REFUSED = "refused"
 TIMED_OUT = "timed_out"
 UNREACHABLE = "unreachable"
@@ -520,6 +553,11 @@ class Observation:
     @property
     def states(self) -> dict[str, ServerState]:
         return {name: answer for name, answer in self.answers.items() if isinstance(answer, ServerState)}
+
+    @property
+    def database_servers(self) -> dict[str, ServerState]:
+        """Return ``states`` without the witnesses."""
+        return {name: state for name, state in self.states.items() if not state.witness}
 
     @property
     def silent(self) -> dict[str, NoAnswer]:

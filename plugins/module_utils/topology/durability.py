@@ -26,7 +26,7 @@ import dataclasses
 from typing import Iterable, Iterator
 
 from ..server.dialect import MAX_COPIES
-from ..server.state import WITNESS, Member, TermRow
+from ..server.state import WITNESS, Member, TermRow, database_servers
 
 LEVELS = ("host", "zone", "city")
 
@@ -182,7 +182,7 @@ def assess_durability(
         inside = _colocated(level, primary, others)
         k_required = len(inside) + 1
         outside = [m for m in others if m.name not in inside]
-        no_database_left = bool(outside) and all(m.witness for m in outside)
+        no_database_left = bool(outside) and not database_servers(outside)
         levels.append(
             LevelStatement(
                 level=level,
@@ -220,7 +220,7 @@ def availability_risks(term: TermRow) -> Iterator[str]:
     n, k = term.n, term.k
     if n == k:
         yield f"losing one more semi-sync replica blocks writes: {k} of {n} must acknowledge"
-    if n and all(m.witness for m in term.acknowledgers):
+    if n and not term.acknowledging_servers:
         yield "no failover is possible: only witnesses acknowledge"
     elif n - 1 < k:
         only = "" if n == 1 else f", unless lower_k allows {n - 1}"

@@ -11,7 +11,7 @@ import dataclasses
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..server.state import Member
+from ..server.state import Member, database_servers
 from . import durability, places
 from .places import CITY, HOST, RoundTrips
 
@@ -166,7 +166,7 @@ def _problems(layout: Layout) -> Iterator[tuple[str, str]]:
                 "Give them the same zone and city, or set mysql_ha_address to each one's own address.",
             )
     if layout.group:
-        special = ", ".join(m.name for m in layout.members if m.never_promote or m.replication_delay)
+        special = ", ".join(m.name for m in database_servers(layout.members) if m.promotion_obstacle)
         if special:
             yield (
                 f"an InnoDB Cluster may elect any member, but {special} must not be promoted",
@@ -221,7 +221,7 @@ def assess_loss(layout: Layout, primary: Member, place: Place) -> Loss:
 def _primary_loss(layout: Layout, primary: Member, place: Place, left: Sequence[Member]) -> Loss:
     n = len(layout.voters) - 1
     safe = len(left) >= durability.freeze_required(n, layout.k)
-    if left and all(m.witness for m in left):
+    if left and not database_servers(left):
         return Loss(place, primary.name, False, BLOCKED, (NO_DATABASE,))
     if len(left) < durability.locks_required(n, layout.k):
         return Loss(place, primary.name, safe, BLOCKED, (NO_QUORUM,))
@@ -237,7 +237,7 @@ def _primary_loss(layout: Layout, primary: Member, place: Place, left: Sequence[
         (OTHER_CITY, layout.stay_in_city and bool(candidates) and not nearby),
     )
     causes = tuple(cause for cause, applies in obstacles if applies)
-    electable = nearby if layout.stay_in_city and nearby else candidates or [m for m in left if not m.witness]
+    electable = nearby if layout.stay_in_city and nearby else candidates or database_servers(left)
     commit = _slowest([commit_cost(layout, m, left, k) for m in _preferred(layout, primary, electable)])
     return Loss(place, primary.name, safe, OPERATOR if causes else FAILOVER, causes, k, len(left) - 1 - k, commit)
 

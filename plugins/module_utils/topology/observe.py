@@ -166,12 +166,8 @@ class Members(Pool):
 
     def keeper_reports(self, observation: Observation, *, within: float = 2.0) -> keeper_report.Reports:
         """Read the keepers' reports from the reachable members, omitting any member whose query fails."""
-
-        def query(name: str) -> tuple[Optional[tuple[keeper_report.Problem, ...]]]:
-            return (keeper_report.read(self.session(name), within=within),)
-
-        servers = [name for name, state in observation.states.items() if not state.witness]
-        outcome = in_parallel({name: functools.partial(query, name) for name in servers}, within=within)
+        servers = list(observation.database_servers)
+        outcome = self.on_each(servers, lambda each: (keeper_report.read(each, within=within),), within=within)
         return {name: answer[0] for name, answer in outcome.items() if isinstance(answer, tuple)}
 
     def _with_log(self, session: Session, state: ServerState, left: float) -> ServerState:

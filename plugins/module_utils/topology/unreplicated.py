@@ -34,7 +34,7 @@ def by_member(observation: Observation) -> dict[str, GtidSet]:
 
 def prevents_failover(observation: Observation, primary: ServerState, term: TermRow) -> bool:
     """Return whether every reachable semi-sync database server lacks such transactions."""
-    states = (observation.by_uuid(member.server_uuid) for member in term.acknowledgers if not member.witness)
+    states = (observation.by_uuid(member.server_uuid) for member in term.acknowledging_servers)
     gaps = [primary.purged - state.received for state in states if state]
     return bool(gaps) and all(gaps)
 

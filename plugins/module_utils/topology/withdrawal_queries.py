@@ -50,6 +50,6 @@ def read_withdrawals(session: Session, *, within: float) -> tuple[Withdrawal, ..
 
 def read_from_members(pool: Members, observation: Observation, *, within: float) -> tuple[Withdrawal, ...]:
     """Return the withdrawn proofs that any reachable server knows of. A server whose query fails is left out."""
-    names = [name for name, state in observation.states.items() if state.term and not state.witness]
+    names = [name for name, state in observation.database_servers.items() if state.term]
     answers = pool.on_each(names, functools.partial(read_withdrawals, within=within), within=within)
     return merge(each for answer in answers.values() if isinstance(answer, tuple) for each in answer)

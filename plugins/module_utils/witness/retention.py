@@ -87,7 +87,7 @@ class Retention(threading.Thread):
         if len(view.files) < 2:
             witness.waits_for = ()
             return
-        replicas = [m for m in schema.term_from_row(row).acknowledgers if not m.witness]
+        replicas = schema.term_from_row(row).acknowledging_servers
         elsewhere, oldest, lagging = view.received & committed, view.through(0), []
         for member in replicas:
             executed = GtidSet()
