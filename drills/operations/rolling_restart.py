@@ -5,7 +5,9 @@ from __future__ import annotations
 from drills.operations.stage import Stage
 from harness.paths import WORK
 
-MUTANTS = {"no_switchover": {"rolling_is_due": False, "rolling_topology": {"verdict": "lossless", "primary": ""}}}
+MUTANTS = {
+    "no_switchover": {"rolling_is_due": False, "rolling_topology": {"health": {"complete": True}, "primary": ""}}
+}
 """Variables that override those of the playbook."""
 _MARK = "/var/tmp/rolling-restart"
 _LONGEST_PAUSE = 3.0

@@ -99,31 +99,14 @@
     label: "{{ bring_back_found.bring_back_member.name }}"
   register: bring_back_records
 
-- name: Record each archive and rejoin method
-  ansible.builtin.set_fact:
-    bring_back_evidence: >-
-      {%- set found = [] -%}
-      {%- for archived in bring_back_archives.results -%}
-      {%- set _ = found.append({'server': archived.bring_back_server, 'how': 'archived and cloned', 'path': archived.path,
-        'errant': bring_back_before.errant[archived.bring_back_server]}) -%}
-      {%- endfor -%}
-      {%- for read in bring_back_records.results -%}
-      {%- set record = read.content | b64decode | from_json -%}
-      {%- set cloned = 'state' not in record -%}
-      {%- set at = read.bring_back_found.files | map(attribute='mtime') | max if cloned else record.at -%}
-      {%- if (cloned or record.state == 'verified') and at >= bring_back_since | float -%}
-      {%- set _ = found.append({'server': read.bring_back_found.bring_back_member.name,
-        'how': 'archived and ' ~ ('cloned' if cloned else 'rewound'), 'path': record.archive.split(', ') | first, 'errant': record.gtids}) -%}
-      {%- endif -%}
-      {%- endfor -%}
-      {{ found }}
-
 - name: Read the archive manifests on the rejoined servers
   delegate_to: "{{ bring_back_archive.server }}"
   become: true
   ansible.builtin.slurp:
     src: "{{ bring_back_archive.path }}/manifest.json"
-  loop: "{{ bring_back_evidence }}"
+  loop: >-
+    {{ bring_back_records.results
+       | lossless.mysql_ha.rejoin_evidence(archives=bring_back_archives.results, errant=bring_back_before.errant, since=bring_back_since) }}
   loop_control:
     loop_var: bring_back_archive
     label: "{{ bring_back_archive.server }}"

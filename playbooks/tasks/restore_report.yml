@@ -25,7 +25,7 @@
       vars:
         artifact_name: "{{ 'migrate_in' if restore_is_migration else 'restore_cluster' }}"
         artifact_title: "{{ 'Migration' if restore_is_migration else 'Cluster restored' }}"
-        artifact_good: "{{ mysql_ha_topology.verdict in ['lossless', 'group_ok'] }}"
+        artifact_good: "{{ mysql_ha_topology.health.redundant }}"
         artifact: >-
           {{ {'kind': 'restore_cluster', 'verdict': mysql_ha_topology.verdict, 'at': mysql_ha_topology.observed_at,
               'summary': restore_summary + mysql_ha_topology.summary, 'reasons': mysql_ha_topology.reasons,

@@ -8,7 +8,7 @@
 - name: Check that the cluster is healthy
   run_once: true
   ansible.builtin.assert:
-    that: upgrade_topology.verdict in (['group_ok', 'group_ok_no_tolerance'] if cluster_is_group else ['lossless', 'lossless_at_risk'])
+    that: upgrade_topology.health.serving and cluster_is_group == (upgrade_topology.innodb_cluster is defined)
     fail_msg: >-
       Cannot {{ rolling_action }}: the cluster is {{ ([upgrade_topology.verdict] + upgrade_topology.reasons) | join('; ') }}.
       {{ 'Fix that first' if cluster_is_group == (upgrade_topology.innodb_cluster is defined)

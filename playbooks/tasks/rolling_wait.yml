@@ -7,11 +7,7 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   register: rolling_topology
-  until: >-
-    rolling_topology.verdict | default('') in ['lossless', 'group_ok', 'group_ok_no_tolerance']
-    or rolling_topology.restart_loops | default([]) | length > 0
-    or (rolling_topology.verdict | default('') == 'lossless_at_risk'
-        and rolling_topology.reasons | reject('match', '[^ ]+: [a-z_]+ is [^ ]+, not ') | list | length == 0)
+  until: rolling_topology.health.complete | default(false) or rolling_topology.restart_loops | default([]) | length > 0
   retries: "{{ rolling_retries | default(lookup('lossless.mysql_ha.value', 'mysql_ha_reboot_timeout') // 2) }}"
   delay: 1
 

@@ -13,10 +13,7 @@
   vars:
     artifact_name: "{{ status_name }}"
     artifact_title: "{{ status_title }}"
-    artifact_good: >-
-      {{ (mysql_ha_topology.verdict == 'lossless' and not mysql_ha_topology.routing_problems
-          and not mysql_ha_topology.withdrawn_proofs and not mysql_ha_topology.host_warnings)
-         or (mysql_ha_topology.verdict == 'group_ok' and not mysql_ha_topology.reasons) }}
+    artifact_good: "{{ mysql_ha_topology.health.healthy }}"
     artifact: >-
       {{ {'kind': status_name, 'verdict': mysql_ha_topology.verdict, 'at': mysql_ha_topology.observed_at,
           'summary': mysql_ha_topology.summary, 'reasons': mysql_ha_topology.reasons, 'topology': mysql_ha_topology} }}

@@ -12,9 +12,7 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   register: upgrade_topology
-  until: >-
-    upgrade_topology.restart_loops | default([]) | length > 0
-    or upgrade_topology.verdict | default('') in ['lossless', 'lossless_at_risk', 'group_ok', 'group_ok_no_tolerance']
+  until: upgrade_topology.health.serving | default(false) or upgrade_topology.restart_loops | default([]) | length > 0
   retries: 60
   delay: 1
   when: not ansible_check_mode

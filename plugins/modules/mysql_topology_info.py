@@ -76,6 +76,14 @@ verdict:
   returned: always
   type: str
   sample: lossless
+health:
+  description:
+    - Booleans for either topology. C(serving) - the verdict is V(lossless), V(lossless_at_risk), V(group_ok) or
+      V(group_ok_no_tolerance). C(complete) - the same, and only differing settings put it at risk.
+    - C(redundant) - the verdict is V(lossless) or V(group_ok). C(healthy) - the same, without any warning.
+  returned: always
+  type: dict
+  version_added: 0.2.0
 reasons:
   description: The reasons why the verdict is not V(lossless).
   returned: always
@@ -186,7 +194,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnos
     group_replication_refusals,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result, health
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.withdrawal_queries import read_from_members
 
 SPEC = dict(
@@ -220,7 +228,9 @@ def read_topology(params, check_mode, warn):
     lost = [each for each in withdrawals if not each.given_up]
     found["withdrawn_proofs"] = [each.as_result() for each in lost]
     found["summary"][1:1] = [line for each in lost for line in (f"DATA LOSS: {each.message}.", each.next_step)]
-    return glue.Outcome(False, {**found, "msg": "; ".join([found["verdict"], *found["reasons"]])})
+    return glue.Outcome(
+        False, {**found, "health": health(found), "msg": "; ".join([found["verdict"], *found["reasons"]])}
+    )
 
 
 def main():

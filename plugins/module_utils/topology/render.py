@@ -4,11 +4,14 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Optional
+import re
+from typing import Any, Mapping, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
 from .diagnose import Diagnosis, ServerVerdict
 from .durability import DurabilityStatement, format_term, missing_reserve
+
+_SETTING_DIFFERS = re.compile(r"[^ ]+: [a-z_]+ is [^ ]+, not ")
 
 
 def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
@@ -28,6 +31,20 @@ def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
         "slowest_ms": round(
             max(((a.answered_at - a.asked_at) for a in observation.answers.values()), default=0.0) * 1000, 1
         ),
+    }
+
+
+def health(result: Mapping[str, Any]) -> dict[str, bool]:
+    """Classify a result of ``mysql_topology_info``, for either topology."""
+    verdict, reasons = result["verdict"], result["reasons"]
+    serving = verdict in ("lossless", "lossless_at_risk", "group_ok", "group_ok_no_tolerance")
+    redundant = verdict in ("lossless", "group_ok")
+    findings = ("reasons",) if verdict == "group_ok" else ("routing_problems", "withdrawn_proofs", "host_warnings")
+    return {
+        "serving": serving,
+        "complete": serving and (verdict != "lossless_at_risk" or all(map(_SETTING_DIFFERS.match, reasons))),
+        "redundant": redundant,
+        "healthy": redundant and not any(result[each] for each in findings),
     }
 
 

@@ -57,17 +57,7 @@ __consistency_others: >-
   {%- set _ = found.update({name: said.cluster}) -%}
   {%- endfor -%}
   {{ found }}
-# Maps run name to its stale metrics file, named as the consistency report code names it.
 __consistency_left: >-
-  {%- set found = {} -%}
-  {%- for name, there in __consistency_installed.items() if name not in __consistency_others -%}
-  {%- set paths = [] -%}
-  {%- for each in [there, __consistency_files[name] | default(there | combine({'metrics_directory': ''}))] -%}
-  {%- set cluster = each.cluster | urlencode | replace('/', '%2F') | replace('~', '%7E') | regex_replace('^[.]', '%2E') -%}
-  {%- set _ = paths.append((each.metrics_directory ~ '/mysql_ha_consistency-' ~ cluster ~ '-' ~ name ~ '.prom') | normpath
-        if each.metrics_directory else '') -%}
-  {%- endfor -%}
-  {%- if paths[0] not in ['', paths[1]] %}{% set _ = found.update({name: paths[0]}) %}{% endif -%}
-  {%- endfor -%}
-  {{ found }}
+  {{ __consistency_installed | dict2items | rejectattr('key', 'in', __consistency_others) | items2dict
+     | lossless.mysql_ha.stale_metrics(desired=__consistency_files) }}
 __consistency_calendars: "{{ __consistency_runs | items2dict(key_name='name', value_name='on_calendar') }}"

@@ -90,7 +90,7 @@ def write(report: Mapping[str, Any], place: ReportDestination) -> Written:
         _write_metrics(report, place)
     finally:
         _write_report(report, place)
-    return Written(f"{place.path}.json", f"{place.path}.html", _metrics_path(place))
+    return Written(f"{place.path}.json", f"{place.path}.html", metrics_path(place))
 
 
 def _write_metrics(report: Mapping[str, Any], place: ReportDestination) -> None:
@@ -164,7 +164,7 @@ def last_passed(place: ReportDestination) -> Optional[float]:
             return None
 
 
-def _metrics_path(place: ReportDestination) -> str:
+def metrics_path(place: ReportDestination) -> str:
     if not place.metrics_directory:
         return ""
     return os.path.join(place.metrics_directory, f"mysql_ha_consistency-{place.name}.prom")
@@ -172,7 +172,7 @@ def _metrics_path(place: ReportDestination) -> str:
 
 def _replace_metrics(text: str, place: ReportDestination) -> None:
     """Replace the metrics file, or remove it on failure: absent metrics can be alerted on, stale ones cannot."""
-    path = _metrics_path(place)
+    path = metrics_path(place)
     try:
         _replace(path, text, PUBLIC)
     except HaError:
