@@ -20,7 +20,7 @@ from ..server.session import Login, Session, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member
 from . import fence_plan
 from .fence_plan import PeerReport
-from .heartbeat import NO_SUCH_THING, Clock, Open, SharedState, Worker, read_local_status
+from .heartbeat import Clock, Open, SharedState, Worker, read_local_status
 from .restart import Restart
 
 POLL_EVERY = 1.0
@@ -268,7 +268,7 @@ class Fencer(Worker):
         try:
             row = session.one(schema.SELECT_TERM, within=self._deadline)
         except StatementFailed as error:
-            if error.errno not in NO_SUCH_THING:
+            if error.errno not in ER.TABLE_MISSING:
                 raise
             row = {}
         try:

@@ -8,10 +8,11 @@ import json
 from typing import Any, Callable, Optional
 
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server import schema
 from ..server.session import Session, StatementFailed
 from ..server.state import OFF, ON, VERIFIED
-from .heartbeat import NO_SUCH_THING, Clock, LocalState, Open, Worker
+from .heartbeat import Clock, LocalState, Open, Worker
 
 POLL_EVERY = 0.5
 QUERY_TIMEOUT = 2.0
@@ -131,7 +132,7 @@ def read_sample(session: Session) -> Sample:
     try:
         row = session.one(_QUERY, within=QUERY_TIMEOUT)
     except StatementFailed as error:
-        if error.errno not in NO_SUCH_THING:
+        if error.errno not in ER.TABLE_MISSING:
             raise
         row = {}
     if not row:
