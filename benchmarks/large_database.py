@@ -31,7 +31,7 @@ from harness.playbooks import Playbooks
 from harness.progress import log_progress
 from lab.config import CHECKOUT
 
-NAME, RELEASE = "large_database", "2834d3e7"
+NAME, RELEASE = "large_database", released.PREVIOUS
 _RELEASES = {"": CHECKOUT / "build" / "collections", f"_{RELEASE}": WORK / NAME / RELEASE}
 _TARGETS = {
     **dict.fromkeys(("backup", "restore", "verification", "site", "clone", "consistency"), 12.0),

@@ -17,12 +17,12 @@ prelude_section_name: release_summary
 prelude_section_title: Release Summary
 sanitize_changelog: true
 sections:
+  - - breaking_changes
+    - Upgrade Notes
   - - major_changes
     - Major Changes
   - - minor_changes
     - Minor Changes
-  - - breaking_changes
-    - Breaking Changes / Porting Guide
   - - deprecated_features
     - Deprecated Features
   - - removed_features

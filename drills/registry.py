@@ -14,7 +14,7 @@ from drills.balancer.cases import CASES as BALANCER_CASES
 from drills.balancer.cases import MUTANTS as BALANCER_MUTANTS
 from drills.comeback import run as comeback
 from drills.comeback.rewind import COMMITS
-from drills.core.drill import CLUSTER, FIVE_SERVERS, HOSTS, NOTHING, ROUTED, Drill, Options
+from drills.core.drill import CLUSTER, FIVE_SERVERS, HOSTS, MAIN, MANAGER, NOTHING, ROUTED, Drill, Options
 from drills.disaster import run as disaster
 from drills.distance import mutants as distance_mutants
 from drills.distance import run as distance
@@ -24,6 +24,7 @@ from drills.large import MEGABYTES
 from drills.lifecycle import journey
 from drills.lifecycle import run as lifecycle
 from drills.operations import run as operations
+from drills.operations import update
 from drills.overload import run as overload
 from drills.power import mutants as power_mutants
 from drills.power import run as power
@@ -41,7 +42,7 @@ from drills.witness import run as witness
 from harness import access
 from harness.cluster import Cluster
 from harness.hosts import Hosts
-from lab.config import CHECKOUT, POWER_COMPANION, PRODUCTION_COMPANION
+from lab.config import CHECKOUT, POWER_COMPANION, PRODUCTION_COMPANION, RELEASED_COMPANION
 
 MATRIX, SOAK = "matrix", "soak"
 FAILOVER, REJOIN, ROUTING, SITES = "Failover", "Rejoin and clone", "Routing", "Zones and cities"
@@ -61,6 +62,10 @@ def _playbook(options: Options) -> int:
 def _matrix(o: Options) -> int:
     chosen = [BY_NAME[name] for name in o.cases] or list(GATE if o.gate else SCENARIOS)
     return matrix.run(_open(), chosen, o.repeat, o.seed, o.driver, o.run_seed, o.megabytes, o.load)
+
+
+def _operation(o: Options) -> int:
+    return operations.run(update.previous_release() if o.name == update.NAME else _open(), o.name, o.cases, o.mutant)
 
 
 def _failover() -> Iterator[Drill]:
@@ -236,14 +241,8 @@ def _maintenance() -> Iterator[Drill]:
         else:
             yield Drill(name, description, MAINTENANCE, lambda o: unattended.run(_open(), o.cases, o.name), events)
     for name, drill in operations.DRILLS.items():
-        yield Drill(
-            name,
-            drill.description,
-            MAINTENANCE,
-            lambda o: operations.run(_open(), o.name, o.cases, o.mutant),
-            drill.cases,
-            drill.mutants,
-        )
+        needs, layout = (NOTHING, RELEASED_COMPANION) if name == update.NAME else (MANAGER, MAIN)
+        yield Drill(name, drill.description, MAINTENANCE, _operation, drill.cases, drill.mutants, needs, layout)
     yield Drill(alerts.NAME, alerts.DESCRIPTION, MAINTENANCE, lambda _o: alerts.run(_open()), needs=CLUSTER)
     for name, (description, cases) in lifecycle.DRILLS.items():
         yield Drill(

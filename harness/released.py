@@ -8,6 +8,8 @@ from pathlib import Path
 from harness.errors import HarnessError
 from lab.config import CHECKOUT
 
+PREVIOUS = "2834d3e7"
+
 
 def export(commit: str, collections: Path) -> Path:
     """Install the commit below a collections path, and return the collection's directory.

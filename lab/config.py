@@ -25,7 +25,8 @@ PRODUCTION_COMPANION = "production"
 _PRODUCTION_DEFAULTS = {"LAB_SUITE": "bookworm", "LAB_MYSQLD": "8.4", "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
 DISTANCE_COMPANION = "distance"
 POWER_COMPANION = "power"
-COMPANIONS = ("routed", "replicas", DISTANCE_COMPANION, POWER_COMPANION, PRODUCTION_COMPANION)
+RELEASED_COMPANION = "released"
+COMPANIONS = ("routed", "replicas", RELEASED_COMPANION, DISTANCE_COMPANION, POWER_COMPANION, PRODUCTION_COMPANION)
 """Additional labs that drills start next to the main one (LAB_COMPANION). They are removed with it."""
 
 

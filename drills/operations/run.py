@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from drills.core.checks import Check, trouble
 from drills.core.rounds import run_case, write_report
 from drills.errors import RUN_ERRORS
-from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart
+from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart, update
 from drills.operations.stage import SCHEMA, Stage
 from harness import manager
 from harness.cluster import Cluster
@@ -52,6 +52,7 @@ DRILLS: Mapping[str, Drill] = {
         "Clone, deployment, failover, backup, verification and consistency check with 20,000 tables",
         (many_tables.tenants,),
     ),
+    update.NAME: Drill("site updates a cluster of the previous release under load", (update.under_load,)),
     "ordinary_habits": Drill(
         "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
         (habits.events, habits.flush, habits.warnings),
@@ -68,6 +69,7 @@ TITLES = {
     "events": "Scheduled events keep their status",
     "errant": "FLUSH leaves no errant transaction",
     "reported": "The status warns",
+    "updated": "Every service runs this version, without a failover",
     "verified": "A verification follows the backup, and passes",
     "catalogue": "The backup host answers the manager throughout",
     "consistent": "Every table is the same on every server",

@@ -8,7 +8,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mysql_backup_unit
 short_description: Run a scheduled backup or verification now, and show its progress
-version_added: 0.1.0
+version_added: 0.2.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
   - Starts a systemd unit of the role C(backup), and waits until it ends. It continues if the playbook is interrupted.

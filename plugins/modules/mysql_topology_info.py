@@ -163,7 +163,7 @@ restart_loops:
 host_warnings:
   description:
     - The keepers' warnings about certificates, disk space, tables, accounts, scheduled events and binlog readers. Those
-      of an InnoDB Cluster are in RV(reasons).
+      of an InnoDB Cluster are in RV(reasons). Also the hosts whose services are of another version.
   returned: always
   type: list
   elements: str
@@ -188,7 +188,12 @@ slowest_ms:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import cluster as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import host_report, keeper_report, restart_loop
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
+    host_report,
+    keeper_report,
+    restart_loop,
+    service_versions,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
     diagnose,
     group_replication_refusals,
@@ -212,6 +217,7 @@ def read_topology(params, check_mode, warn):
         observation = pool.observe(within=params["deadline"])
         reports = pool.keeper_reports(observation, within=params["deadline"])
         withdrawals = read_from_members(pool, observation, within=params["deadline"])
+        versions = service_versions.warnings(pool, observation.database_servers, within=params["deadline"])
     finally:
         pool.close()
     diagnosis = diagnose(observation, acknowledgement=params["acknowledgement"])
@@ -225,6 +231,8 @@ def read_topology(params, check_mode, warn):
     if group_replication_refusals(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
         found.update(status.as_result(group.read_status(cluster, within=params["deadline"])))
+    found["host_warnings"] += versions
+    found["summary"] += [f"WARNING: {warning}" for warning in versions]
     lost = [each for each in withdrawals if not each.given_up]
     found["withdrawn_proofs"] = [each.as_result() for each in lost]
     found["summary"][1:1] = [line for each in lost for line in (f"DATA LOSS: {each.message}.", each.next_step)]

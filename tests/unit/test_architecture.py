@@ -25,7 +25,7 @@ OPTIONS = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
 BASE = frozenset(
-    {"gtid", "errors", "refusal", "coerce", "units", "service_log", "commands", "sql_text", "mysql_errors"}
+    {"gtid", "errors", "refusal", "coerce", "units", "service_log", "commands", "sql_text", "mysql_errors", "version"}
 )
 
 _READING = frozenset({"base", "server", "topology"})

@@ -21,7 +21,7 @@ from ..clone.facts import is_alive, read_progress
 from ..clone.progress import LOCAL
 from ..errors import HaError
 from ..refusal import Reason
-from ..server import host_report, keeper_report, schema
+from ..server import host_report, keeper_report, schema, service_versions
 from ..server.state import PENDING, HostReport, Observation, WitnessTail, database_servers
 from ..topology import unreplicated, witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
@@ -83,28 +83,20 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         found = diagnose(observation, acknowledgement=config.acknowledgement)
         doing = _running_tasks(pool, observation, found)
         outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=TIMEOUT), found.primary)
+        versions = service_versions.warnings(pool, observation.database_servers, within=TIMEOUT)
     finally:
         pool.close()
-    rehearsed = simulate_failover(config, observation, stuck)
+    dry_run = simulate_failover(config, observation, stuck)
     revision = observation.term.revision if observation.term else 0
     errant = {name: str(gtids) for name, gtids in found.errant.items()}
     gaps = unreplicated.by_member(observation)
-    all_risks = tuple(
-        dict.fromkeys(
-            (
-                *unreplicated.describe(gaps),
-                *risks(found),
-                *witnesses.risks(observation),
-                *routing,
-                *host_report.warnings(observation),
-            )
-        )
-    )
+    of_hosts = (*witnesses.risks(observation), *routing, *host_report.warnings(observation), *versions)
+    all_risks = tuple(dict.fromkeys((*unreplicated.describe(gaps), *risks(found), *of_hosts)))
     return FullCheck(
         observation.wall,
         revision,
-        rehearsed.elected,
-        rehearsed.reasons,
+        dry_run.elected,
+        dry_run.reasons,
         all_risks,
         doing,
         errant,

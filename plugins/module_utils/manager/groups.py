@@ -12,7 +12,8 @@ from ..errors import HaError
 from ..flow_control.backlog import position
 from ..group import health, read, status
 from ..group.state import ONLINE, RECOVERING, UNREACHABLE, Snapshot
-from ..server import host_report
+from ..server import host_report, service_versions
+from ..server.deadline import Deadline
 from ..server.state import FAILED, NoAnswer
 from . import elections, failover_time, readiness, verdict
 from .backups import Backups
@@ -23,6 +24,7 @@ from .recover import Cause, Recovery
 from .status import layout_options
 
 POLL_INTERVAL = 1.0
+_VERSIONS_EVERY = 30.0
 TIMEOUT = 2.0
 _NO_HEARTBEAT = "no heartbeat shows whether commits succeed: the group service is not running on the primary"
 
@@ -31,7 +33,12 @@ SubmitHooks = Callable[[Recovery], None]
 
 
 def entry(
-    config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float, estimate: Optional[Estimate] = None
+    config: ClusterConfig,
+    snapshot: Snapshot,
+    before: Entry,
+    now: float,
+    estimate: Optional[Estimate] = None,
+    warnings: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Build a cluster's entry of ``api.status()``. Pure.
 
@@ -58,7 +65,7 @@ def entry(
     impacted = writes in (*readiness.UNAVAILABLE, readiness.UNSAFE) or found.state == UNREACHABLE
     return {
         "verdict": state,
-        "reasons": [*found.reasons, *unproven],
+        "reasons": [*found.reasons, *unproven, *warnings],
         "since": before["since"] if before.get("verdict") == state else now,
         "action": "none",
         "primary": found.primary.name if found.primary else None,
@@ -149,6 +156,7 @@ class _Monitor:
     def _run(self) -> None:
         config, last, estimate = self.config, "", Estimate()
         backups = Backups(lambda name, why: self._log(f"{name}: backups: {why}"))
+        versions, versions_due = list[str](), Deadline(_VERSIONS_EVERY)
         pool = read.pool(config.members, config.login, connect_within=TIMEOUT)
         with contextlib.closing(backups), contextlib.closing(pool):
             while not self.end.is_set():
@@ -161,11 +169,14 @@ class _Monitor:
                     return
                 self._record_election(snapshot)
                 self._record_unproven_restarts(snapshot)
+                if versions_due.over and not snapshot.silent:
+                    versions = service_versions.warnings(pool, snapshot.nodes, within=TIMEOUT)
+                    versions_due.restart()
                 backups.tick(config)
                 known = backups.of(config.name)
                 estimate = next_estimate(estimate, snapshot, config.max_failover_lag, time.time())
                 self.entry = {
-                    **entry(config, snapshot, self.entry, time.time(), estimate),
+                    **entry(config, snapshot, self.entry, time.time(), estimate, versions),
                     "last_recovery": self._history.last(config.name),
                     "backups": known.as_json() if known is not None else None,
                 }

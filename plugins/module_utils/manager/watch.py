@@ -28,6 +28,7 @@ from ..replication.reopen import REOPEN
 from ..service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
+from ..version import VERSION
 from . import auto_repair, failover_time, policy, readiness, restarts, throttle, verdict
 from .backups import Backups
 from .config import ClusterConfig, Config
@@ -45,8 +46,6 @@ from .status import cluster_status, explain
 from .verdict import ClusterState, Tick, Verdict
 from .view import View
 from .withdrawals import Read, Withdrawals
-
-VERSION = "0.1.0"
 
 Log = Callable[[int, str], None]
 

@@ -23,6 +23,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..mysql_errors import ER
+from ..version import VERSION
 from . import dialect, session_variables, stall_watch, tls
 from .deadline import Deadline, StallTimeout, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
@@ -48,6 +49,7 @@ Statement = tuple[str, Sequence[Any]]
 PROGRAM = "lossless.mysql_ha"
 """The ``program_name`` connection attribute that the server shows."""
 
+VERSION_ATTRIBUTE = "lossless_ha_version"
 KNOWS_WITNESSES = "lossless_ha_witnesses"
 """A connection attribute that sets this release's services apart from those that would overlook a witness."""
 EXPIRED = frozenset({ER.MUST_CHANGE_PASSWORD, ER.MUST_CHANGE_PASSWORD_LOGIN})
@@ -294,7 +296,8 @@ class Session:
             if not (login.unix_socket or login.ca or context):
                 arguments["ssl"] = tls.unverified_context(login.cert, login.key)
             connection = _Connection(defer_connect=True, **arguments)
-            connection._connect_attrs[KNOWS_WITNESSES] = "1"  # type: ignore[attr-defined]
+            attributes = {KNOWS_WITNESSES: "1", VERSION_ATTRIBUTE: VERSION}
+            connection._connect_attrs.update(attributes)  # type: ignore[attr-defined]
             if sock is None and not login.unix_socket:
                 sock = _dial(host, port, arguments["connect_timeout"])
             connection.connect(sock)

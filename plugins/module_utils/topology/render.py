@@ -39,12 +39,12 @@ def health(result: Mapping[str, Any]) -> dict[str, bool]:
     verdict, reasons = result["verdict"], result["reasons"]
     serving = verdict in ("lossless", "lossless_at_risk", "group_ok", "group_ok_no_tolerance")
     redundant = verdict in ("lossless", "group_ok")
-    findings = ("reasons",) if verdict == "group_ok" else ("routing_problems", "withdrawn_proofs", "host_warnings")
+    findings = ("reasons",) if verdict == "group_ok" else ("routing_problems", "withdrawn_proofs")
     return {
         "serving": serving,
         "complete": serving and (verdict != "lossless_at_risk" or all(map(_SETTING_DIFFERS.match, reasons))),
         "redundant": redundant,
-        "healthy": redundant and not any(result[each] for each in findings),
+        "healthy": redundant and not any(result[each] for each in (*findings, "host_warnings")),
     }
 
 

@@ -41,6 +41,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
     locks,
     pool,
     read,
+    service_versions,
     session,
     statement_timeout,
     xa,
@@ -165,6 +166,7 @@ def _queries(world: World) -> Iterator[Change]:
     # Not simulated: filters, XA, events, long transactions, routing, and a clone in progress.
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
     yield from query(facts.read_outdated_services, lambda c: ())
+    yield service_versions, "warnings", lambda *arguments, within: []
     yield from query(xa.in_use, lambda c: False)
     yield from query(event_states.after_promotion, lambda c: ([], []))
     yield from query(differing_tables.read, lambda c: set())

@@ -1,0 +1,55 @@
+"""The case of ``update_collection``: ``site`` on a live cluster of the previous release."""
+
+from __future__ import annotations
+
+import json
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.version import VERSION
+
+from drills.core import service_mutant
+from drills.errors import DrillError
+from drills.operations.stage import WITHIN, Stage
+from harness import keeper, released, sysbench
+from harness.cluster import Cluster
+from harness.paths import WORK
+from harness.playbooks import Playbooks
+from lab import config, engine, hosts, startup
+
+NAME = "update_collection"
+_WARNING = f"(0.1.0) are not of version {VERSION}"
+_OLD_KEEPERS = service_mutant.Mutant(NAME, "reported", keeper.UNIT, "version.py", VERSION, "0.1.0")
+_CLIENTS, _RATE, _LONGEST_PAUSE = 8, 50, 5.0
+
+
+def previous_release() -> Cluster:
+    """Recreate the lab, and deploy it with the previous release."""
+    lab, playbooks = config.load(), Playbooks(WORK / NAME)
+    if lab.state.suffix != f".{config.RELEASED_COMPANION}":
+        raise DrillError(f"this drill needs a lab of its own; run: make drill SCENARIO={NAME}")
+    playbooks.collections = WORK / NAME / released.PREVIOUS
+    released.export(released.PREVIOUS, playbooks.collections)
+    hosts.down(engine.ensure(), lab)
+    startup.up(lab)
+    playbooks.run("site")
+    return Cluster.open()
+
+
+def under_load(stage: Stage) -> None:
+    def status() -> str:
+        return " ".join(stage.playbooks.run("status").report["topology"]["host_warnings"])
+
+    before, primary, endpoint = status(), stage.roles()[0], stage.cluster.access.write_endpoint
+    stage.expect("reported", before, lambda: all(each in before for each in (_WARNING, *stage.names)))
+    with (
+        sysbench.full_load(stage.cluster.hosts, primary, endpoint, ["insert"]) as load,
+        stage.writing(longest_pause=_LONGEST_PAUSE),
+        load.running(endpoint, "insert", _CLIENTS, _RATE),
+    ):
+        stage.playbooks.run("site")
+    stage.expect("updated", f"{primary} is still the primary", lambda: stage.roles()[0] == primary)
+    stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
+    with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
+        stage.expect_warning(_WARNING)
+    stage.expect("updated", "by the manager", lambda: _WARNING not in json.dumps(stage.manager.status()), WITHIN)
+    with stage.writing():
+        stage.fail_over()

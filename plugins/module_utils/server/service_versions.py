@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Find services of another version by their connections, which show what runs, not what is installed."""
+
+from __future__ import annotations
+
+from typing import Iterable
+
+from ..version import VERSION
+from .pool import Pool
+from .session import PROGRAM, VERSION_ATTRIBUTE
+
+# 0.1.0 sends no version. The server marks attributes that it had to cut.
+_SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
+        COALESCE(MAX(IF(a.ATTR_NAME = '{VERSION_ATTRIBUTE}', a.ATTR_VALUE, NULL)), '0.1.0') AS version
+    FROM performance_schema.session_connect_attrs a JOIN performance_schema.threads t USING (PROCESSLIST_ID)
+    WHERE a.ATTR_NAME IN ('program_name', '{VERSION_ATTRIBUTE}', '_truncated') GROUP BY a.PROCESSLIST_ID
+    HAVING MAX(a.ATTR_VALUE LIKE '{PROGRAM}%') AND NOT MAX(a.ATTR_NAME = '_truncated')"""
+
+
+def warnings(pool: Pool, servers: Iterable[str], *, within: float) -> list[str]:
+    """Name the hosts from which another version than the caller's is connected to these servers."""
+    names, found = {each.host: each.name for each in pool.members}, set()
+    answers = pool.on_each(list(servers), lambda session: session.query(_SERVICES, within=within), within=within)
+    for server, rows in answers.items():
+        known = {**names, **dict.fromkeys(("localhost", "127.0.0.1", "::1"), server)}
+        for row in rows if isinstance(rows, list) else ():
+            if row["host"] and row["version"] != VERSION:
+                found.add(f"{known.get(row['host'], row['host'])} ({row['version']})")
+    advice = "Run the playbooks site and backup of the newest version"
+    return [f"services on {', '.join(sorted(found))} are not of version {VERSION}. {advice}"] if found else []
