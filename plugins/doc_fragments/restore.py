@@ -33,11 +33,6 @@ options:
     description:
       - Path of C(mysqld). By default it is looked up by name.
     type: path
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
   statement_timeout:
     description:
       - Timeout in seconds for one statement.
@@ -53,14 +48,4 @@ options:
       - Fail if no transaction is applied, and the server is idle, for this many seconds.
     type: float
     default: 3600.0
-  pause_after:
-    description:
-      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 """

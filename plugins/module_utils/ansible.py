@@ -18,6 +18,7 @@ __all__ = [
     "CLONE_SPEC",
     "LOGIN_SPEC",
     "MEMBERS_SPEC",
+    "PROGRESS_SPEC",
     "REPLICATION_SPEC",
     "TIMEOUT_SPEC",
     "Outcome",
@@ -57,6 +58,12 @@ CLONE_SPEC: dict[str, Any] = {
 TIMEOUT_SPEC: dict[str, Any] = {
     "statement_timeout": {"type": "float", "default": 15.0},
     "stall_timeout": {"type": "float", "default": 60.0},
+}
+
+PROGRESS_SPEC: dict[str, Any] = {
+    "progress_every": {"type": "float", "default": 5.0},
+    "pause_after": {"type": "float", "default": 0.0},
+    "under_way": {"type": "dict"},
 }
 
 MEMBERS_SPEC: dict[str, Any] = {

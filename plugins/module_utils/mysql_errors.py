@@ -66,13 +66,14 @@ class ER:
     OBJECT_GONE = (1049, 1146, 1305, 1347, 1360, 1539)
     """Errors for an unknown schema, table, routine, view, trigger and event."""
     LOCKED_OR_TIMED_OUT = frozenset({1205, 3572, 1213, 3024})
-    """Errors for a row locked by another session (lock wait timeout, NOWAIT, deadlock), and for a read that took longer
-    than the check may hold its own lock."""
+    """A row locked by another session (lock wait timeout, NOWAIT, deadlock), or a read beyond its time limit."""
     NAMES_ONLY = frozenset({1044, 1046, 1049, 1052, 1054, 1055, 1140, 1142, 1143, 1146, 1222, 1248, 1305, 1356, 1370})
+    """Errors whose messages quote only identifiers, never row values."""
     GROUP_BUSY = frozenset({3663, 3724})
     """Errors of a member that is starting or stopping Group Replication by itself, or has just installed a new view."""
     TABLE_MISSING = frozenset({1049, 1146})
     AFTER_PASSWORD = frozenset({1227, 3118, 3032, 1203, 1226})
+    """Errors after the password was accepted: no admin port privilege, locked, offline mode, connection limits."""
     PASSWORD_NOT_RETAINED = frozenset({3878, 3894, 3895})
     """Errors of RETAIN CURRENT PASSWORD: there was no password, or the authentication plugin has changed."""
     LOGIN_ERRORS = frozenset({1044, 1045, 1130, 1131, 1698, 3118, 3159, 3955, 1524, 1820, 1862})

@@ -96,11 +96,6 @@ options:
       - With V(clone), limit for network traffic in MiB/s; V(0) for no limit.
     type: int
     default: 0
-  progress_every:
-    description:
-      - Seconds between two progress lines; V(0) for none.
-    type: float
-    default: 5.0
   statement_timeout:
     description:
       - Timeout in seconds for one statement, or for reading the state of one server.
@@ -122,20 +117,11 @@ options:
       - Seconds for which the copy may make no progress.
     type: float
     default: 86400.0
-  pause_after:
-    description:
-      - Seconds after which the module returns while the backup continues; V(0) waits for the end.
-      - Internal. The action plugin sets it.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The value that the module returned when it paused, used to resume. Internal. The action plugin sets it.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
+  - lossless.mysql_ha.progress
 notes:
   - "Grants: those of the duty V(backup) of M(lossless.mysql_ha.mysql_account)."
   - In check mode it runs the checks, reports all reasons for a refusal, and returns the plan with the source that it
@@ -263,13 +249,11 @@ SPEC = dict(
     workers={"type": "int", "default": 0},
     data_bandwidth={"type": "int", "default": 0},
     network_bandwidth={"type": "int", "default": 0},
-    progress_every={"type": "float", "default": 5.0},
     statement_timeout={"type": "float", "default": 15.0},
     catch_up_timeout={"type": "float", "default": 10.0},
     start_timeout={"type": "float", "default": 600.0},
     copy_timeout={"type": "float", "default": 86400.0},
-    pause_after={"type": "float", "default": 0.0},
-    under_way={"type": "dict"},
+    **glue.PROGRESS_SPEC,
 )
 
 

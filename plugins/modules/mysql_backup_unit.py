@@ -27,19 +27,9 @@ options:
     description: The backup repository.
     type: path
     required: true
-  progress_every:
-    description: Seconds between two progress lines; V(0) for none.
-    type: float
-    default: 5.0
-  pause_after:
-    description: Seconds after which the module returns while the unit continues. Internal. The action plugin sets it.
-    type: float
-    default: 0.0
-  under_way:
-    description: The value that the module returned when it paused. Internal. The action plugin sets it.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.progress
 notes:
   - "Grants: none, it does not connect to MySQL."
   - In check mode it starts nothing.
@@ -106,9 +96,7 @@ SPEC: dict[str, Any] = {
     "job": {"type": "str", "required": True, "choices": ["backup", "verification"]},
     "name": {"type": "str", "required": True},
     "directory": {"type": "path", "required": True},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

@@ -130,11 +130,6 @@ options:
       - Free bytes in the recipient's data directory, as measured on its host (see the C(add_replica) playbook). The
         module can measure them only when it runs on that host, and warns if they were not checked.
     type: int
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
   connect_retry:
     description:
       - Seconds between the replica's attempts to reconnect to its source.
@@ -145,16 +140,6 @@ options:
       - Timeout in seconds for the recipient to connect to its source.
     type: float
     default: 10.0
-  pause_after:
-    description:
-      - Seconds after which the module returns while the clone continues; V(0) waits until it ends.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
@@ -162,6 +147,7 @@ extends_documentation_fragment:
   - lossless.mysql_ha.replication
   - lossless.mysql_ha.patience
   - lossless.mysql_ha.clone
+  - lossless.mysql_ha.progress
 notes:
   - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
   - >-
@@ -347,11 +333,9 @@ SPEC = dict(
     network_bandwidth={"type": "int"},
     threads={"type": "int"},
     free_bytes={"type": "int"},
-    progress_every={"type": "float", "default": 5.0},
     connect_retry={"type": "int", "default": 1},
     receiver_timeout={"type": "float", "default": 10.0},
-    pause_after={"type": "float", "default": 0.0},
-    under_way={"type": "dict"},
+    **glue.PROGRESS_SPEC,
 )
 
 

@@ -184,25 +184,11 @@ options:
       - A table without a usable key is compared by full scans up to this many rows. A larger one is skipped.
     type: int
     default: 1000000
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) for none. A table with unresolved rows is finished first.
-    type: float
-    default: 5.0
-  pause_after:
-    description:
-      - Seconds after which the module pauses and returns its state; V(0) to run to the end.
-      - Internal. The action plugin sets it.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state returned by a paused invocation, to resume from. Internal. The action plugin sets it.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
+  - lossless.mysql_ha.progress
 notes:
   - "Requires the privileges of the account C(lossless_reconcile); see M(lossless.mysql_ha.mysql_account)."
   - Read-only, and the same in check mode. A snapshot stops and restarts the applier of the replica being checked.
@@ -383,9 +369,7 @@ SPEC = dict(
     max_differences={"type": "int", "default": 10000},
     listed={"type": "int", "default": 100},
     max_rows_without_key={"type": "int", "default": 1000000, "no_log": False},
-    progress_every={"type": "float", "default": 5.0},
-    pause_after={"type": "float", "default": 0.0},
-    under_way={"type": "dict"},
+    **glue.PROGRESS_SPEC,
 )
 
 

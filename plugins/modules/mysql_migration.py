@@ -105,22 +105,12 @@ options:
   reader_password:
     description: Its password.
     type: str
-  progress_every:
-    description: Seconds between two progress lines; V(0) for none.
-    type: float
-    default: 5.0
-  pause_after:
-    description: Internal. The action plugin sets it.
-    type: float
-    default: 0.0
-  under_way:
-    description: Internal. The action plugin sets it.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
   - lossless.mysql_ha.replication
+  - lossless.mysql_ha.progress
 notes:
   - "Grants: those of the duty V(admin) of M(lossless.mysql_ha.mysql_account) on the members. A refusal names those that
     the account on the source lacks."
@@ -235,9 +225,7 @@ SPEC: dict[str, Any] = {
     "semi_sync": {"type": "dict"},
     "reader_user": {"type": "str", "default": "lossless_reconcile"},
     "reader_password": {"type": "str", "no_log": True},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

@@ -91,6 +91,7 @@ options:
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.restore
+  - lossless.mysql_ha.progress
 notes:
   - Run it on the backup host, as the owner of the repository.
   - Check mode reports every reason for a refusal, or returns the plan.
@@ -221,12 +222,10 @@ SPEC = {
     "key_file": {"type": "path", "no_log": False},
     "workers": {"type": "int", "default": 4},
     "program": {"type": "path"},
-    "progress_every": {"type": "float", "default": 5.0},
     "statement_timeout": {"type": "float", "default": 60.0},
     "start_timeout": {"type": "float", "default": 600.0},
     "still_timeout": {"type": "float", "default": 3600.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

@@ -160,17 +160,6 @@ options:
     description: For V(restored), whether to wait. Otherwise the restore continues in the background.
     type: bool
     default: true
-  progress_every:
-    description: Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  pause_after:
-    description: Seconds after which the module returns while the restore continues. Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description: The state that the module returned when it paused. Internal; set by the action plugin.
-    type: dict
 attributes:
   check_mode:
     support: partial
@@ -181,6 +170,7 @@ attributes:
     platforms: posix
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.progress
 notes:
   - Run it on the backup host, as the owner of the repository.
 seealso:
@@ -351,9 +341,7 @@ SPEC = {
     "tls_directory": {"type": "path", "default": "/etc/lossless-mysql-ha/tls"},
     "compress": {"type": "bool", "default": True},
     "wait": {"type": "bool", "default": True},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

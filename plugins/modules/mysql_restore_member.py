@@ -125,17 +125,6 @@ options:
     description: For V(registered), whether the members will form an InnoDB Cluster.
     type: bool
     default: false
-  progress_every:
-    description: Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  pause_after:
-    description: Seconds after which the module returns while the clone continues. Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description: The state that the module returned when it paused. Internal; set by the action plugin.
-    type: dict
 attributes:
   check_mode:
     support: partial
@@ -146,6 +135,7 @@ attributes:
     platforms: posix
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.progress
 notes:
   - Run it on the database host, as root. V(scanned), V(read) and V(kept) also run on a witness host.
 seealso:
@@ -255,9 +245,7 @@ SPEC = {
     "acknowledgements": {"type": "int", "default": 1},
     "acknowledgement": {"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     "innodb_cluster": {"type": "bool", "default": False},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 READERS = {"inspected": inspect, "fenced": old_server.fence, "applied": old_server.apply_relay_log}
 

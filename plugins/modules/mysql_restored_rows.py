@@ -115,23 +115,9 @@ options:
       - Timeout in seconds for starting the copy's server.
     type: float
     default: 600.0
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  pause_after:
-    description:
-      - Seconds after which the module pauses and returns; V(0) runs to the end.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.progress
 notes:
   - Run it as the owner of the restored copy.
 seealso:
@@ -230,9 +216,7 @@ SPEC = {
     "replica_patience": {"type": "float", "default": 60.0},
     "statement_timeout": {"type": "float", "default": 60.0},
     "start_timeout": {"type": "float", "default": 600.0},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

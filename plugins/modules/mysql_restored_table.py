@@ -100,23 +100,9 @@ options:
       - Timeout in seconds for one statement.
     type: float
     default: 60.0
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  pause_after:
-    description:
-      - Seconds after which the module pauses and returns; V(0) runs to the end.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.progress
 notes:
   - Run it as the host's root user, which authenticates through the socket.
   - Check mode reports what would be refused, and changes nothing.
@@ -224,9 +210,7 @@ SPEC = {
     "login_user": {"type": "str", "default": "root"},
     "login_unix_socket": {"type": "path", "default": "/run/mysqld/mysqld.sock"},
     "statement_timeout": {"type": "float", "default": 60.0},
-    "progress_every": {"type": "float", "default": 5.0},
-    "pause_after": {"type": "float", "default": 0.0},
-    "under_way": {"type": "dict"},
+    **glue.PROGRESS_SPEC,
 }
 
 

@@ -11,7 +11,6 @@ import re
 
 from ..mysql_errors import ER
 
-# Errors whose messages quote only identifiers, never row values.
 # The GTID precedes all other quoted text. It is empty or a word for a transaction without a GTID.
 _TRANSACTION = re.compile(r"\A([^'\"]*failed executing transaction )'([\w:-]*)'")
 # The end of an applier error, after the quoted text. It contains an apostrophe itself.

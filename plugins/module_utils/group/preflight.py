@@ -14,6 +14,7 @@ from ..refusal import Reason, is_operator_name
 from ..server import settings as server_settings
 from ..server.dialect import Dialect, version_tuple
 from ..server.state import database_servers
+from ..server.unfit_tables import listed
 from . import recovery, settings
 from .desired_state import DesiredState
 from .state import MULTI_PRIMARY, Node, Snapshot, Tables
@@ -23,7 +24,6 @@ OLDEST = (8, 0, 27)
 """The first release whose members can communicate over the client port (the MYSQL communication stack)."""
 NEWEST_METADATA = (2, 4)
 PROBE_CHANNEL = "lossless_probe"
-_LISTED = 50
 _ONLY_FOR_SEMI_SYNC = ("relay_log_recovery", "skip_replica_start", "binlog_checksum")
 _NAME = re.compile(r"\w[\w.-]{0,62}", re.ASCII)
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
@@ -32,10 +32,6 @@ _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 def is_supported_metadata(version: Sequence[int]) -> bool:
     """Return whether this version of the metadata is supported."""
     return (2, 1) <= tuple(version[:2]) <= NEWEST_METADATA
-
-
-def listed(names: Sequence[str]) -> str:
-    return ", ".join(names[:_LISTED]) + (f" and {len(names) - _LISTED} more" if len(names) > _LISTED else "")
 
 
 def check_options(snapshot: Snapshot, desired: DesiredState) -> Iterator[Reason]:

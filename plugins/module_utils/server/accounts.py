@@ -232,11 +232,9 @@ def difference(desired: Sequence[Grant], shown: Sequence[str]) -> Difference:
     return Difference(tuple(lacking), tuple(excess))
 
 
-# ER.AFTER_PASSWORD: errors that occur only after the password was accepted (no admin port privilege, account locked,
-# offline mode, per-account connection limits). _NOT_TRIED: errors that occur before the password is checked, such as
-# blocked after failed logins (3955) and too many connections (1040).
 BLOCKED = ER.ACCOUNT_BLOCKED_BY_PASSWORD_LOCK
 _NOT_TRIED = frozenset({BLOCKED, ER.CON_COUNT, NO_PLUGIN})
+"""Errors that occur before the password is checked."""
 
 RIGHT, WRONG, EXPIRED = "right", "wrong", "expired"
 

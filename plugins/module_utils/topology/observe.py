@@ -17,7 +17,7 @@ from ..server import keeper_report, witness
 from ..server.deadline import Deadline
 from ..server.pool import Pool, in_parallel, no_answer
 from ..server.read import read_log, read_state
-from ..server.session import PROGRAM, ConnectFailed, Login, Session, StatementFailed
+from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import TIMED_OUT, Answer, Member, NoAnswer, Observation, ServerState
 
 LOG_WITHIN = 0.25
@@ -34,26 +34,14 @@ class Members(Pool):
         members: Sequence[Member],
         login: Login,
         *,
-        settings: Optional[Mapping[str, Any]] = None,
-        connect_within: float = 1.0,
-        program: str = PROGRAM,
-        logins: Optional[Mapping[str, Login]] = None,
         logs: bool = True,
-        batches: bool = False,
         witnesses: bool = False,
+        **pool_options: Any,
     ) -> None:
         """:param logs: whether ``observe`` also reads the binlog name and filters.
         :param witnesses: whether it also reads the witnesses of the membership record. Few accounts may do that.
         """
-        super().__init__(
-            members,
-            login,
-            settings=settings,
-            connect_within=connect_within,
-            program=program,
-            logins=logins,
-            batches=batches,
-        )
+        super().__init__(members, login, **pool_options)
         self._reads_logs = logs
         self._logs: dict[str, tuple[Session, str, Mapping[str, str]]] = {}
         self._reads_witnesses = witnesses
