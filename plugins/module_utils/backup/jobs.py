@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import errno
 import fcntl
 import glob
 import json
@@ -79,9 +80,12 @@ def running(repository: Repository, kind: str, forward: Callable[[str], None]) -
             # An empty file is about to be locked.
             if os.path.getsize(other) and _text_if_locked(other) is None:
                 os.unlink(other)
-    with contextlib.suppress(OSError):
+    try:
         handle = durable_file.open_file(path, os.O_RDWR | os.O_CREAT, mode=0o644)
         fcntl.flock(handle, fcntl.LOCK_EX)
+    except OSError as error:
+        if error.errno != errno.EROFS:
+            forward(f"{directory}: {error.strerror}; other jobs will not see this {kind} or its reserved space")
     try:
         own = RunningJob(kind, handle, forward)
         own.update()

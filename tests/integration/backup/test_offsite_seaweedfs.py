@@ -116,9 +116,10 @@ def test_object_lock_keeps_the_copy_from_its_own_account(server, world, tmp_path
     host = Host(tmp_path, server, tmp_path / "here")
     configure(tmp_path, "upload_cutoff = 0")
     assert_complete(host)
-    time.sleep(2)
-    moment = time.strftime("%FT%TZ", time.gmtime())
-    time.sleep(2)
+    # Versions are dated in whole seconds, so one second has none.
+    second = int(time.time()) + 1
+    moment = time.strftime("%FT%TZ", time.gmtime(second))
+    time.sleep(second + 1 - time.time())
     versions = re.findall("<Key>(.*?)</Key><VersionId>(.*?)</VersionId>", server.request("GET", "bucket?versions=")[1])
     files = [(key, version) for key, version in versions if not key.endswith("/")]
     assert len(files) > 3 * len(world.backups)

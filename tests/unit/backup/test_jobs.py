@@ -4,10 +4,12 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import subprocess
 import sys
 import time
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import jobs, resources
@@ -40,6 +42,14 @@ def test_job_is_listed_only_while_its_process_holds_it(repository):
     assert not jobs.read(repository)
     with jobs.running(repository, jobs.RESTORE, print):
         assert not path.exists()
+
+
+@pytest.mark.parametrize(("number", "warnings"), [(errno.EROFS, 0), (errno.ENOSPC, 1), (errno.EACCES, 1)])
+def test_job_that_cannot_be_listed_runs_and_says_so(repository, monkeypatch, number, warnings):
+    monkeypatch.setattr(jobs.durable_file, "open_file", mock.Mock(side_effect=OSError(number, "cause")))
+    lines = []
+    with jobs.running(repository, jobs.RESTORE, lines.append):
+        assert ["cause" in line for line in lines] == [True] * warnings
 
 
 def test_reservation_shrinks_as_it_is_used_and_does_not_hinder_a_more_urgent_job(repository, tmp_path):
