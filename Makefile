@@ -149,7 +149,7 @@ system: lab-up ## run the system tests: deploy, redeploy, drill and switch over 
 
 .PHONY: molecule
 molecule: lab-up ## test the roles with Molecule on the lab's hosts
-	$(VENV)/molecule test --all
+	$(VENV)/molecule test $(if $(SCENARIO),--scenario-name $(SCENARIO),--all)
 
 .PHONY: managed
 managed: deployed
@@ -180,8 +180,8 @@ test: lab-up ## run everything except the long suites (test-long, drills, molecu
 
 .PHONY: test-long
 test-long: deployed ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
-	$(PYTEST) -m long tests/gates tests/unit tests/integration tests/system $(PYTEST_ARGS)
+	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)
 
 .PHONY: release-check
-release-check: venv ## run the system tests and the demo on labs that together have every existing MySQL setting: SEED=
-	$(VENV)/python -m tests.release_check $(if $(SEED),--seed $(SEED))
+release-check: venv ## run every suite and drill that has not passed for this version, and write docs/test-coverage.md: ONLY=, MINUTES=, LIST=1
+	$(VENV)/python -m tests.release_check $(if $(ONLY),--only '$(ONLY)') $(call option,SEED,seed) $(call option,MINUTES,minutes) $(if $(LIST),--list)

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""make release-check covers every existing MySQL setting, and can be resumed."""
+"""make release-check covers every drill and existing MySQL setting, and can be resumed."""
 
 from __future__ import annotations
 
 import pytest
 
+from drills import registry
 from lab.existing_server import COVERING_SEEDS, SETTINGS, draw
 from tests import release_check
+from tests.release_steps import Step, steps
 
 
 def test_its_labs_together_have_every_value_of_every_setting():
@@ -14,33 +16,58 @@ def test_its_labs_together_have_every_value_of_every_setting():
     assert covered == {(name, value) for name, values in SETTINGS.items() for value in values}
 
 
-def test_second_run_repeats_the_failed_and_the_interrupted_lab_on_new_hosts(tmp_path):
-    good, bad, interrupted = seeds = COVERING_SEEDS[:3]
+STEPS = [Step("Failover", (name,)) for name in ("good", "bad", "interrupted")]
 
-    def first_run(target, seed, _log):
-        if (target, seed) == ("demo", interrupted):
+
+@pytest.fixture
+def load(tmp_path):
+    (tmp_path / "page.md").write_text("before\n| feature |\n\nafter\n")
+    return lambda: release_check.Results(STEPS, tmp_path / "results.json", tmp_path / "page.md")
+
+
+def test_second_run_repeats_the_failed_and_the_interrupted_step_on_new_hosts(load, tmp_path):
+    ran = []
+
+    def first_run(arguments, _title):
+        ran.extend(arguments)
+        if arguments == ["interrupted"]:
             raise KeyboardInterrupt
-        return (target, seed) != ("system", bad)
+        return arguments != ["bad"]
 
-    assert not release_check.run([good, bad], tmp_path, first_run)
     with pytest.raises(KeyboardInterrupt):
-        release_check.run(seeds, tmp_path, first_run)
-    assert (tmp_path / "results.md").read_text().splitlines()[2:5] == [
-        f"| {good} | passed | passed |",
-        f"| {bad} | FAILED | passed |",
-        f"| {interrupted} | passed | not run |",
-    ]
-    ran = []
-    assert release_check.run(seeds, tmp_path, lambda target, seed, _log: not ran.append((seed, target)))
-    assert ran == [(seed, each) for seed in (bad, interrupted) for each in ("lab-down", "system", "demo", "lab-down")]
+        release_check.run(STEPS, load(), first_run)
+    assert ran == ["lab-down", "good", "bad", "lab-logs", "lab-down", "interrupted"]
+    assert "| Failover | 1 FAILED, 1 passed, 1 not run | - |" in load().table()
+    assert (tmp_path / "page.md").read_text() == f"before\n{load().table()}\nafter\n"
+    ran.clear()
+    assert release_check.run(
+        release_check.select(STEPS, load(), ()), load(), lambda given, _title: not ran.extend(given)
+    )
+    assert ran == ["lab-down", "bad", "interrupted", "lab-down"]
+    assert release_check.select(STEPS, load(), ["goo"]) == STEPS[:1]
 
 
-def test_hosts_that_cannot_be_removed_are_not_tested(tmp_path):
+def test_failed_or_unfinished_run_is_no_pass_and_a_new_version_starts_again(load, monkeypatch):
+    assert not release_check.run(STEPS, load(), lambda given, _title: given != ["bad"])
+    assert not release_check.run(STEPS[:1], load(), lambda *_all: True, minutes=-1)
+    monkeypatch.setattr(release_check, "VERSION", "99.0.0")
+    assert release_check.select(STEPS, load(), ()) == STEPS
+
+
+def test_hosts_that_cannot_be_removed_are_not_tested(load):
     with pytest.raises(SystemExit, match="cannot remove the previous lab"):
-        release_check.run(COVERING_SEEDS, tmp_path, lambda target, _seed, _log: target != "lab-down")
+        release_check.run(STEPS, load(), lambda given, _title: given != ["lab-down"])
 
 
-def test_journals_of_a_failed_lab_are_saved_before_it_is_removed(tmp_path):
-    ran = []
-    release_check.run(COVERING_SEEDS[:2], tmp_path, lambda target, _seed, _log: ran.append(target) or target != "demo")
-    assert ran[:5] == ["lab-down", "system", "demo", "lab-logs", "lab-down"]
+def test_misspelt_step_is_refused(load):
+    with pytest.raises(SystemExit, match="no step contains bda"):
+        release_check.select(STEPS, load(), ["good", "bda"])
+
+
+def test_every_drill_and_seed_has_a_step_and_the_manual_has_the_table():
+    every = steps()
+    words = {word for step in every for word in step.name.split()}
+    drills = registry.DRILLS.keys() - {registry.MATRIX, *registry.PLAYBOOK_SCENARIOS}
+    assert {*(f"SCENARIO={name}" for name in drills), *(f"LAB_SEED={seed}" for seed in COVERING_SEEDS)} <= words
+    assert len({step.name for step in every}) == len(every)
+    assert release_check.Results(every).table() in release_check.PAGE.read_text(), "run: make release-check LIST=1"

@@ -28,8 +28,9 @@ def test_generated_histories() -> None:
 
 @pytest.mark.long
 @pytest.mark.timeout(12 * 3600)
-def test_hundred_thousand_generated_histories() -> None:
-    summary = search(range(100_000), len(os.sched_getaffinity(0)))
+@pytest.mark.parametrize("first", range(0, 100_000, 10_000))
+def test_hundred_thousand_generated_histories(first: int) -> None:
+    summary = search(range(first, first + 10_000), len(os.sched_getaffinity(0)))
     assert not summary.failures, str(summary)
 
 

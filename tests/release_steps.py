@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps of the release check, derived from the test files, the Molecule scenarios and the registry of drills."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from drills import registry
+from drills.scenarios import SCENARIOS
+from lab.config import CHECKOUT
+from lab.existing_server import COVERING_SEEDS
+
+DEFAULT, SID_84, SID_80, BOOKWORM = "9.7, Debian sid", "8.4, Debian sid", "8.0, Debian sid", "8.4, Debian 12"
+PLATFORMS = {
+    DEFAULT: (),
+    SID_84: ("LAB_MYSQLD=8.4",),
+    SID_80: ("LAB_MYSQLD=8.0",),
+    BOOKWORM: ("LAB_SUITE=bookworm", "LAB_MYSQLD=8.4"),
+    "8.4, Debian 13": ("LAB_SUITE=trixie", "LAB_MYSQLD=8.4"),
+}
+DEPLOYMENT = "Deployment and playbooks"
+_FEATURES = {
+    "simulation": "Simulation",
+    "witness": registry.WITNESSES,
+    "distance two_cities": registry.SITES,
+    "disaster /recovery/": registry.DISASTER,
+    "lifecycle": registry.LIFECYCLE,
+    "group innodb_cluster": registry.GROUP,
+    "backup restore released binlog": registry.BACKUP,
+    "consistency reconcile": registry.CONSISTENCY,
+    "clone rejoin two_phase": registry.REJOIN,
+    "vip rout": registry.ROUTING,
+    "failover fault_matrix forgetful overload proof crash unproven switchover": registry.FAILOVER,
+    "manager operations passwords": registry.MAINTENANCE,
+}
+"""The first of these words in the path of a test decides its row."""
+_HISTORIES = "tests/unit/simulation/test_histories.py"
+_UPGRADE = ("LAB_MYSQLD=8.0", "LAB_NEXT_MYSQLD=8.4")
+_UPGRADING = {"major_upgrade": SID_80, "journey": BOOKWORM}
+
+
+class Step(NamedTuple):
+    """One run of make. Consecutive steps with the same ``variables`` and ``group`` share their hosts."""
+
+    feature: str
+    arguments: tuple[str, ...]
+    group: str = ""
+    platform: str = DEFAULT
+    variables: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return " ".join(each for each in (*self.arguments, *self.variables) if not each.startswith("PYTEST_ARGS"))
+
+
+def _feature(path: str) -> str:
+    return next((row for words, row in _FEATURES.items() if any(word in path for word in words.split())), DEPLOYMENT)
+
+
+def _gate() -> Iterator[Step]:
+    for platform, variables in PLATFORMS.items():
+        lab = (*variables, "LAB_HAPROXY=yes")
+        yield Step(DEPLOYMENT, ("demo",), "", platform, lab)
+        if platform in (DEFAULT, SID_84, SID_80):
+            yield Step("Release gate", ("managed", "drills", "GATE=1"), "", platform, lab)
+
+
+def _drills() -> Iterator[Step]:
+    yield Step(registry.FAILOVER, ("drills-ansible",))
+    for each in SCENARIOS:
+        if not each.gate and each.name not in registry.DRILLS:
+            yield Step(registry.FAILOVER, ("managed", "drills", f"SCENARIO={each.name}"))
+    for name, drill in registry.DRILLS.items():
+        if name not in (registry.MATRIX, *registry.PLAYBOOK_SCENARIOS):
+            for case in ((), *((f"CASE={each}",) for each in drill.extra_cases)):
+                step = Step(drill.feature, ("drill", f"SCENARIO={name}", *case), f"{drill.feature} {drill.layout}")
+                yield step._replace(platform=_UPGRADING[name], variables=_UPGRADE) if name in _UPGRADING else step
+
+
+def _long_tests() -> Iterator[Step]:
+    for file in sorted(CHECKOUT.glob("tests/**/test_*.py")):
+        path = str(file.relative_to(CHECKOUT))
+        if path == _HISTORIES:
+            for first in range(0, 100_000, 10_000):
+                yield Step(
+                    _feature(path), ("test-long", f"TESTS={path}::test_hundred_thousand_generated_histories[{first}]")
+                )
+        elif "pytest.mark.long" in file.read_text():
+            # Those tests only repeat a drill, which is a step of its own.
+            arguments = ("test-long", f"TESTS={path}", f"PYTEST_ARGS=--deselect {path}::test_drill_passes[")
+            yield Step(_feature(path), arguments, path if file.parent.name == "system" else "")
+
+
+def _deployment() -> Iterator[Step]:
+    yield Step("`make test`", ("test",), "test")
+    for name in sorted({each.parent.name for each in CHECKOUT.glob("molecule/*/molecule.yml")} - {"default"}):
+        yield Step(_feature(name), ("molecule", f"SCENARIO={name}"), "molecule")
+    for seed in COVERING_SEEDS:
+        yield Step("Existing MySQL settings", ("system", "demo"), variables=(f"LAB_SEED={seed}",))
+
+
+def steps() -> list[Step]:
+    return [*_gate(), *_deployment(), *_drills(), *_long_tests()]
