@@ -92,7 +92,11 @@ def test_minimal_installation_works(installed: Path) -> None:
 
 def documented_plays(collection: Path) -> Iterator[dict[str, Any]]:
     """Yield the plays shown in the READMEs, and one play with the examples of each module."""
-    for page in (collection / "README.md", *sorted(collection.glob("roles/*/README.md"))):
+    for page in (
+        collection / "README.md",
+        collection / "docs/reference.md",
+        *sorted(collection.glob("roles/*/README.md")),
+    ):
         for block in re.findall(r"^```yaml\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL):
             plays = yaml.safe_load(block)
             yield from (play for play in plays if "hosts" in play) if isinstance(plays, list) else ()

@@ -46,7 +46,7 @@ def services() -> Iterator[None]:
 
 @pytest.mark.usefixtures("services")
 def test_documented_plays_run_from_the_installed_collection(tmp_path: Path) -> None:
-    pages = [playbooks.ROOT / "README.md", *sorted(playbooks.ROOT.glob("roles/*/README.md"))]
+    pages = [playbooks.ROOT / "docs/reference.md", *sorted(playbooks.ROOT.glob("roles/*/README.md"))]
     plays = documented_plays([page for page in pages if page not in INNODB_CLUSTER_READMES])
     assert {role["role"].rpartition(".")[2] for play in plays for role in play.get("roles", ())} == ROLES
     playbooks.install(tmp_path)

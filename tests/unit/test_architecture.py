@@ -499,7 +499,7 @@ def test_architecture_page_lists_the_allowed_imports() -> None:
 
 
 def with_allowed_imports(page: str) -> str:
-    """Return the page with each package's allowed imports; ``base``, which all may import, is omitted."""
+    """Return the page with each package's allowed imports, except ``base`` and those that the others imply."""
 
     existing = {path.stem for path in (CHECKOUT / "plugins" / "module_utils").iterdir()}
 
@@ -507,7 +507,8 @@ def with_allowed_imports(page: str) -> str:
         name, contents = match.groups()
         if name not in PACKAGES:
             return match.group()
-        uses = [package for package in PACKAGES if package in PACKAGES[name] - {"base"} and package in existing]
+        indirect = {package for each in PACKAGES[name] for package in PACKAGES[each]}
+        uses = [package for package in PACKAGES if package in PACKAGES[name] - indirect and package in existing]
         return f"| `{name}/` | {contents} | {', '.join(uses)} |"
 
     return re.sub(r"^\| `(\w+)/` \| (.*) \| ?.*\|$", row, page, flags=re.MULTILINE)

@@ -370,8 +370,8 @@ def test_every_password_is_documented_as_secret() -> None:
         ("Playbooks", [p.stem for p in (ROOT / "playbooks").glob("*.yml")]),
     ],
 )
-def test_readme_lists_every_module_role_and_playbook(heading: str, found: list[str]) -> None:
-    compare(heading.lower(), found, first_column("README.md", heading), "README.md")
+def test_reference_lists_every_module_role_and_playbook(heading: str, found: list[str]) -> None:
+    compare(heading.lower(), found, first_column("docs/reference.md", heading), "docs/reference.md")
 
 
 # --- links, targets, files -------------------------------------------------------------------------------------------
