@@ -13,7 +13,7 @@ options:
     type: float
     default: 5.0
   pause_after:
-    description: Seconds after which the module returns its state; V(0) waits for the end. Internal; set by the action plugin.
+    description: Seconds until the module pauses; V(0) waits for the end. Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:

@@ -45,7 +45,7 @@ def program_of(name: str, given: str) -> Found:
     done = commands.run(command, timeout=_VERSION_WITHIN)
     version = "" if done.error else version_in(done.stdout + done.stderr)
     if done.rc and not version:
-        return Found(path, error=done.cause[-300:])
+        return Found(path, error=getattr(done.error, "strerror", "") or done.cause[-300:])
     return Found(path, version)
 
 

@@ -7,6 +7,7 @@ import dataclasses
 from typing import Any, Iterator, Optional, Sequence
 
 from ..gtid import EMPTY
+from ..server.unfit_tables import listed
 from ..units import format_duration
 from . import health, preflight
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, UNREACHABLE, Node, Peer, Snapshot, address
@@ -132,9 +133,9 @@ def _events(snapshot: Snapshot) -> Iterator[str]:
         elif not running and not any(each.events.get(name) == "DISABLED" for each in online):
             nowhere.append(name)
     if nowhere:
-        yield f"events that are enabled on no primary do not run: {preflight.listed(nowhere)}"
+        yield f"events that are enabled on no primary do not run: {listed(nowhere)}"
     if several:
-        yield f"events that are enabled on several primaries run on each: {preflight.listed(several)}"
+        yield f"events that are enabled on several primaries run on each: {listed(several)}"
 
 
 def _rows(snapshot: Snapshot, reporter: Optional[Node]) -> Iterator[Row]:

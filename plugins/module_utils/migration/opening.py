@@ -39,7 +39,7 @@ def reset_witnesses(pool: Members) -> None:
     if observation.silent:
         message = "; ".join(each.message for each in observation.silent.values())
         raise HaError("member_does_not_answer", message, next_step=observation.next_step)
-    servers = observation.database_servers.values()
+    servers = list(observation.database_servers.values())
     if any(each.term for each in servers):
         message = "the members already have a membership record"
         raise HaError("migration_differs", message, next_step="Start over (docs/migrate-in.md).")

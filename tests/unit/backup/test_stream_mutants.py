@@ -69,7 +69,7 @@ def test_with_write_errors_ignored_full_disk_is_not_reported(tmp_path, monkeypat
 @pytest.mark.parametrize("locked", [True, False])
 def test_only_the_lock_refuses_second_archiver(tmp_path, monkeypatch, locked):
     if not locked:
-        monkeypatch.setattr(repository, "_acquire_lock", lambda _path, _ends: os.open(os.devnull, os.O_RDONLY))
+        monkeypatch.setattr(repository.durable_file, "lock_file", lambda _path: os.open(os.devnull, os.O_RDONLY))
     server, refused = Server(tmp_path / "server"), []
     program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*guards.FILES[0])

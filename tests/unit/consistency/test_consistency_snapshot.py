@@ -15,6 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.quer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import repoint
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import read_lock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, ON
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import ADMIN, LOGIN, Sim, World, keyed
@@ -446,7 +447,7 @@ def test_mutant_no_check_that_applier_stayed_stopped(monkeypatch: pytest.MonkeyP
 
 
 def test_mutant_no_unlock(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot, "_release", lambda *given: None)
+    monkeypatch.setattr(read_lock, "release_lock", lambda *given: None)
     with pytest.raises(AssertionError):
         test_state_is_restored_after_any_fault("error")
 

@@ -290,7 +290,7 @@ def test_incomplete_round_removes_the_earlier_report_and_keeps_evidence(
         def keep(self, directory: Path) -> None:
             kept.append(directory)
 
-    monkeypatch.setattr(two_phase, "RESULTS", tmp_path)
+    monkeypatch.setattr(two_phase, "REPORTS", tmp_path)
     monkeypatch.setattr(two_phase, "KEPT", tmp_path / "kept")
     monkeypatch.setattr(two_phase, "Rounds", Rounds)
     monkeypatch.setattr(two_phase, "_servers", lambda _hosts: contextlib.nullcontext((None, None)))

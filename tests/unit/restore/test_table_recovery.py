@@ -256,7 +256,7 @@ def test_generated_columns_are_not_written() -> None:
 
 def test_inlined_values_are_escaped() -> None:
     output = statements.inline_values(("a > %s AND b = _latin1 X%s AND c = %s AND d LIKE '%%'", (1, "27", "it's \\")))
-    assert output == "a > 1 AND b = _latin1 X'27' AND c = 'it\\'s \\\\' AND d LIKE '%'"
+    assert output == "a > 1 AND b = _latin1 X'27' AND c = 'it''s \\\\' AND d LIKE '%'"
     assert statements.inline_values(("%s", (b"'",))) == "X'27'" and statements.inline_values(("%s", (0.1,))) == "0.1e0"
     assert statements.inline_values(("a % b", ())) == "a % b"
 

@@ -255,7 +255,7 @@ def test_stale_metrics_are_removed() -> None:
 def test_metrics_path_matches_the_program(cluster: str) -> None:
     installed = installed_runs(old=(cluster, "/srv/prom"))
     found = variable("__consistency_left", __consistency_read=installed, mysql_ha_cluster=cluster)
-    assert found == {"old": report_file._metrics_path(report_file.ReportDestination("/x", cluster, "old", "/srv/prom"))}
+    assert found == {"old": report_file.metrics_path(report_file.ReportDestination("/x", cluster, "old", "/srv/prom"))}
 
 
 def test_other_clusters_runs_are_detected_from_their_config() -> None:
