@@ -11,18 +11,22 @@ neither implementation is available. ``frame`` compresses.
 from __future__ import annotations
 
 import ctypes
-from typing import Any, Optional
+from typing import Any, Callable, Optional
 
 _LIBRARY = "libzstd.so.1"
 _MAX_CACHED_CONTEXTS = 4
-"""Number of contexts cached for reuse."""
+"""Number of contexts cached for reuse. Creating one takes longer than decoding a small transaction."""
 _CHECKSUM_FLAG = 201
+_new_bytes: Callable[[None, int], bytes] = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.c_char_p, ctypes.c_ssize_t)(
+    ("PyBytes_FromStringAndSize", ctypes.pythonapi)
+)
+"""Returns uninitialized bytes, which Python's C API allows their creator to fill. A full frame then needs no copy."""
 
 
 class _Buffer(ctypes.Structure):
     """ZSTD_inBuffer and ZSTD_outBuffer."""
 
-    _fields_ = (("data", ctypes.c_void_p), ("size", ctypes.c_size_t), ("position", ctypes.c_size_t))
+    _fields_ = (("data", ctypes.c_char_p), ("size", ctypes.c_size_t), ("position", ctypes.c_size_t))
 
 
 def _library() -> Optional[Any]:
@@ -68,7 +72,7 @@ class LibraryZstd:
 
     def __init__(self, library: Any) -> None:
         self._library = library
-        self._contexts: list[_Context] = []
+        self._contexts: list[int] = []
         self._compressing: list[int] = []
 
     def ZstdDecompressor(self) -> _Decompressor:  # pylint: disable=invalid-name
@@ -82,7 +86,7 @@ class LibraryZstd:
         if not context:
             raise MemoryError("libzstd")
         library.ZSTD_CCtx_setParameter(context, _CHECKSUM_FLAG, 1)
-        buffer = ctypes.create_string_buffer(library.ZSTD_compressBound(len(data)))
+        buffer = _new_bytes(None, library.ZSTD_compressBound(len(data)))
         size = library.ZSTD_compress2(context, buffer, len(buffer), data, len(data))
         if len(self._compressing) < _MAX_CACHED_CONTEXTS:
             self._compressing.append(context)
@@ -90,20 +94,7 @@ class LibraryZstd:
             library.ZSTD_freeCCtx(context)
         if library.ZSTD_isError(size):
             raise ZstdError(library.ZSTD_getErrorName(size).decode("ascii", "replace"))
-        return ctypes.string_at(buffer, size)
-
-
-class _Context:
-    """A libzstd context and its output buffer. Creating either takes longer than decoding a small transaction."""
-
-    def __init__(self, handle: int) -> None:
-        self.handle = handle
-        self._buffer = ctypes.create_string_buffer(0)
-
-    def buffer(self, size: int) -> Any:
-        if len(self._buffer) < size:
-            self._buffer = ctypes.create_string_buffer(size)
-        return self._buffer
+        return buffer[:size]
 
 
 class _Decompressor:
@@ -115,14 +106,14 @@ class _Decompressor:
     :param contexts: the pool of free contexts.
     """
 
-    def __init__(self, library: Any, contexts: list[_Context]) -> None:
+    def __init__(self, library: Any, contexts: list[int]) -> None:
         self._library = library
         self._contexts = contexts
-        context = _take(contexts) or _Context(library.ZSTD_createDStream())
-        if not context.handle:
+        context = _take(contexts) or library.ZSTD_createDStream()
+        if not context:
             raise MemoryError("libzstd")
-        library.ZSTD_initDStream(context.handle)
-        self._context: Optional[_Context] = context
+        library.ZSTD_initDStream(context)
+        self._context: Optional[int] = context
         self._left = b""
         self.eof = False
         self.needs_input = True
@@ -132,7 +123,7 @@ class _Decompressor:
         if context and len(self._contexts) < _MAX_CACHED_CONTEXTS:
             self._contexts.append(context)
         elif context:
-            self._library.ZSTD_freeDStream(context.handle)
+            self._library.ZSTD_freeDStream(context)
 
     @property
     def unused_data(self) -> bytes:
@@ -147,12 +138,11 @@ class _Decompressor:
         context = self._context
         if context is None:
             raise AssertionError("the context has been released")
-        buffer = context.buffer(max_length)
-        source = _Buffer(ctypes.cast(ctypes.c_char_p(pending), ctypes.c_void_p), len(pending), 0)
-        target = _Buffer(ctypes.cast(buffer, ctypes.c_void_p), max_length, 0)
+        buffer = _new_bytes(None, max_length)
+        source, target = _Buffer(pending, len(pending), 0), _Buffer(buffer, max_length, 0)
         while not self.eof:
             before = (source.position, target.position)
-            result = self._library.ZSTD_decompressStream(context.handle, ctypes.byref(target), ctypes.byref(source))
+            result = self._library.ZSTD_decompressStream(context, ctypes.byref(target), ctypes.byref(source))
             if self._library.ZSTD_isError(result):
                 raise ZstdError(self._library.ZSTD_getErrorName(result).decode("ascii", "replace"))
             self.eof = result == 0
@@ -160,7 +150,7 @@ class _Decompressor:
                 break
         self._left = pending[source.position :]
         self.needs_input = not self.eof and target.position < target.size
-        return ctypes.string_at(buffer, target.position)
+        return buffer[: target.position]
 
 
 def _load_zstd() -> Optional[Any]:
