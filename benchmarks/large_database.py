@@ -38,7 +38,7 @@ _TARGETS = {
     **dict.fromkeys(("catalogue", "retention", "offsite_round"), 2.0),
     "failover": 1.2,
 }
-_MOST_MEMORY, _SHARE_OF_ZSTD, _FAILOVERS, _PACKINGS = 200.0, 0.8, 5, 3
+_MOST_MEMORY, _SHARE_OF_ZSTD, _FAILOVERS, _PACKINGS = 200.0, 0.8, 5, 5
 _SERVER = backup_host.source(1, innodb_buffer_pool_size="1G", innodb_doublewrite="OFF", innodb_flush_method="nosync")
 _ROWS = 10_000
 _INSERT = f"""INSERT INTO shop.orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {_ROWS})
@@ -175,7 +175,10 @@ def tables(part: _Part) -> Iterator[Result]:
 
 
 def cluster_tables(part: _Part) -> Iterator[Result]:
+    """The earlier release runs only the job that leaves the cluster's services as they are, at the small size."""
     cluster, playbooks, kill = part.cluster, Playbooks(WORK / NAME), manager_failover.KINDS[:1]
+    earlier = Playbooks(WORK / NAME)
+    earlier.collections = _RELEASES[f"_{RELEASE}"]
 
     def measure(number: int, previous: int) -> Seconds:
         primary, found = cluster.primary().name, {}
@@ -184,6 +187,8 @@ def cluster_tables(part: _Part) -> Iterator[Result]:
         for job, playbook in (("clone", "rebuild"), ("site", "site"), ("consistency", "consistency")):
             with part.memory_of(job):
                 found[job] = playbooks.run(playbook, mysql_ha_rebuild=replicas if job == "clone" else []).seconds
+        if not previous:
+            found[f"consistency_{RELEASE}"] = earlier.run("consistency").seconds
         (outages,) = manager_failover.measure(cluster, kill, _FAILOVERS)
         return {**found, "failover": outages.series.median}
 

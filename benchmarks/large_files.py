@@ -17,6 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import ma
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 
+from benchmarks.large_job import start_clock
 from harness.errors import HarnessError
 from harness.packages import install
 from harness.paths import WORK
@@ -65,24 +66,27 @@ def packing_seconds(releases: Releases, tablespace: Path) -> dict[str, float]:
     cores, found = len(os.sched_getaffinity(0)), dict[str, float]()
     with tempfile.TemporaryDirectory(dir=WORK) as place:
 
+        def shell(script: str) -> None:
+            subprocess.run(["sh", "-ec", script, "sh", tablespace], cwd=place, check=True)
+
         def timed(script: str) -> float:
             os.sync()
-            began = time.monotonic()
-            subprocess.run(["sh", "-ec", script, "sh", tablespace], cwd=place, check=True)
+            began = start_clock()
+            shell(script)
             return time.monotonic() - began
 
         for suffix, collections in releases.items():
-            timed('mkdir in; cp "$1" in/t.ibd; sync')
+            shell('mkdir in; cp "$1" in/t.ibd; sync')
             found |= {
                 job + suffix: each
                 for job, each in _job(collections, "pack", f"{place}/in", f"{place}/out", cores).items()
             }
             if not filecmp.cmp(tablespace, f"{place}/out/t.ibd", shallow=False):
                 raise HarnessError("the unpacked tablespace differs from the original")
-            timed("rm -r in out")
-        timed('cp "$1" t')
+            shell("rm -r in out")
+        shell('cp "$1" t')
         found["pack_zstd"] = timed(f"zstd -q -T{cores} --rm t; sync t.zst")
         found["unpack_one_zstd"] = timed("zstd -qd t.zst")
-        timed(f"split -n {cores} t part; rm t t.zst; zstd -q -T{cores} --rm part*")
+        shell(f"split -n {cores} t part; rm t t.zst; zstd -q -T{cores} --rm part*")
         found["unpack_zstd"] = timed(f"ls part* | xargs -n 1 -P {cores} zstd -qd")
     return found

@@ -42,17 +42,23 @@ def read(directory: str) -> dict[str, float]:
     return {**found, "catalogue": _median_seconds(lambda: CatalogueHandler(repository, "token", 15).catalogue())}
 
 
+def start_clock() -> float:
+    """Use and free memory first. A virtual machine returns idle pages to its host, and their next use is slow."""
+    bytearray(2 << 30)
+    return time.monotonic()
+
+
 def pack(directory: str, target: str, cores: str) -> dict[str, float]:
     """Compress and encrypt the files of a directory, and unpack them."""
-    key, began = bytes(32), time.monotonic()
+    key, began = bytes(32), start_clock()
     options: dict[str, Any] = {"split": True} if _SPLITS else {}
     files = finalize_files(directory, FileCodec(key, True), threads=int(cores), **options)[0]
-    packed = time.monotonic()
+    packing, began = time.monotonic() - began, start_clock()
     backup = BackupFiles(directory, key, max(int(cores), 4), lambda _line: None)
     if not _SPLITS:
         backup.check(files)
     backup.unpack(files, target)
-    return {"pack": packed - began, "unpack": time.monotonic() - packed}
+    return {"pack": packing, "unpack": time.monotonic() - began}
 
 
 if __name__ == "__main__":
