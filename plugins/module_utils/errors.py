@@ -47,6 +47,15 @@ class HaError(Exception):
         return f"{self.message} [{self.code}]" + (f" Next: {self.next_step}" if self.next_step else "")
 
 
+def os_error(code: str, subject: object, error: OSError, next_step: str, **evidence: Any) -> HaError:
+    """Convert the error of a system call on a file, program or interface."""
+    return HaError(code, f"{subject}: {error.strerror or error}", evidence=evidence, next_step=next_step)
+
+
+def directory_error(code: str, directory: str, error: OSError, next_step: str) -> HaError:
+    return os_error(code, error.filename or directory, error, next_step, directory=directory, errno=error.errno)
+
+
 def combine_errors(errors: Sequence[HaError]) -> HaError:
     """Combine errors into one, with the first error's code and next step, and all messages and evidence."""
     if len(errors) == 1:

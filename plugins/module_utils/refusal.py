@@ -80,3 +80,11 @@ def is_operator_name(text: str) -> bool:
     Booleans and nulls cannot: ``accept_data_loss: false`` arrives as the string ``False``.
     """
     return any(c.isalnum() for c in text) and text.strip().lower() not in _NOT_A_NAME
+
+
+def make_reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
+    return Reason(code, message, evidence, next_step)
+
+
+def refuse(code: str, message: str, next_step: str, **evidence: Any) -> Refusal:
+    return Refusal((make_reason(code, message, next_step, **evidence),))

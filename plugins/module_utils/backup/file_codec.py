@@ -25,7 +25,7 @@ import zlib
 from typing import Any, BinaryIO, Callable, Iterator, Optional, Union
 
 from ..binlog import zstd
-from ..errors import HaError
+from ..errors import HaError, os_error
 from .keyring import find_key, key_id, key_not_available, read_key
 
 try:
@@ -242,12 +242,8 @@ def read_chunks(
             else:
                 yield from iter(lambda: file.read(FRAME), b"")
     except OSError as error:
-        raise HaError(
-            "stored_unreadable",
-            f"{path}: {error.strerror}",
-            evidence={"file": path},
-            next_step="Check that the file exists and that this user can read it.",
-        ) from error
+        next_step = "Check that the file exists and that this user can read it."
+        raise os_error("stored_unreadable", path, error, next_step, file=path) from error
 
 
 class _Cipher:

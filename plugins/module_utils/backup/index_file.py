@@ -12,7 +12,7 @@ import os
 from typing import Iterable
 
 from .. import durable_file
-from ..errors import HaError
+from ..errors import os_error
 from . import index
 from .repository import Repository
 from .repository_reader import INDEX
@@ -39,12 +39,8 @@ def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
         finally:
             os.close(handle)
     except OSError as error:
-        raise HaError(
-            "index_unwritable",
-            f"{path}: {error.strerror}",
-            evidence={"path": path},
-            next_step="Free up disk space on the backup host, or correct the owner of that file, then run it again.",
-        ) from error
+        next_step = "Free up disk space on the backup host, or correct the owner of that file, then run it again."
+        raise os_error("index_unwritable", path, error, next_step, path=path) from error
 
 
 def _last_digest(handle: int) -> str:

@@ -24,7 +24,7 @@ import time
 from typing import Any, Callable, Iterable, Optional, Sequence
 
 from .. import durable_file, fault_points
-from ..errors import HaError
+from ..errors import HaError, directory_error
 from ..refusal import Refusal
 from ..service_log import log_plain
 from ..service_runner import argument_parser
@@ -64,12 +64,8 @@ def remove(
             if found.files:
                 _remove_files(repository, found.files, now, append)
         except OSError as error:
-            raise HaError(
-                "removal_failed",
-                f"{error.filename or repository.directory}: {error.strerror}",
-                evidence={"directory": repository.directory},
-                next_step="Fix the error and run it again: it resumes where it stopped.",
-            ) from error
+            next_step = "Fix the error and run it again: it resumes where it stopped."
+            raise directory_error("removal_failed", repository.directory, error, next_step) from error
     return found
 
 

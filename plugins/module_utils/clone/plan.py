@@ -12,10 +12,10 @@ not a member, and is used as the donor only on request.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Collection, Iterator, Mapping, Optional, Sequence, Union
+from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 
 from ..gtid import EMPTY, GtidSet
-from ..refusal import Reason, Refusal
+from ..refusal import Reason, Refusal, make_reason, refuse
 from ..server.dialect import Dialect, version_tuple
 from ..server.settings import data_omitting_drift
 from ..server.state import OFF, ON, Member, Observation, ServerState, TermRow
@@ -221,7 +221,7 @@ def choose_donor(
 def decide(request: CloneRequest, observation: Observation, facts: Mapping[str, CloneFacts]) -> Verdict:
     """Decide whether to clone the recipient and from which donor, or return a ``Refusal`` with all reasons."""
     unknown = [
-        _reason(
+        make_reason(
             "unknown_member", f"there is no member {name!r}", "Give the name of a member.", members=_names(observation)
         )
         for name in (request.recipient, request.donor)
@@ -237,15 +237,11 @@ def _names(observation: Observation) -> list[str]:
     return sorted(m.name for m in observation.members)
 
 
-def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
-    return Reason(code, message, evidence, next_step)
-
-
 def _unreachable_reasons(request: CloneRequest, observation: Observation) -> Iterator[Reason]:
     for name in dict.fromkeys((request.recipient, "" if request.restored else request.donor)):
         unreachable = observation.silent.get(name)
         if unreachable is not None:
-            yield _reason(
+            yield make_reason(
                 "member_does_not_answer", unreachable.message, unreachable.next_step, member=name, kind=unreachable.kind
             )
 
@@ -289,7 +285,7 @@ class _Planner:
         best, *_others = found.values()
         yield from best
         if len(rejected) > 1:
-            yield _reason(
+            yield make_reason(
                 "clone_not_possible",
                 "no server can be the donor: " + "; ".join(f"{name}: {why}" for name, why in rejected.items()),
                 "Fix the listed problems on one of them.",
@@ -299,14 +295,14 @@ class _Planner:
     def _no_candidate(self) -> Reason:
         if self.request.restored:
             unreachable = self.observation.silent[self.request.donor]
-            return _reason(
+            return make_reason(
                 "member_does_not_answer",
                 f"cannot clone from the restored backup: {unreachable.message}",
                 f"Open that port of the backup host to the database hosts and the control host. {self._alternative}",
                 donor=self.request.donor,
                 kind=unreachable.kind,
             )
-        return _reason(
+        return make_reason(
             "clone_not_possible",
             f"no server can be the donor of {self.recipient.name}: no eligible member is reachable",
             "Bring another member back. With only k semi-sync replicas left, none of them is used as a donor; the"
@@ -321,17 +317,13 @@ class _Planner:
         name = next((m.name for m in self.observation.members if source == f"{m.host}:{m.replication_port}"), "")
         if name and self.request.donor in ("", name):
             return Running(name)
-        return Refusal(
-            (
-                _reason(
-                    "clone_in_progress",
-                    f"{self.recipient.name} is being cloned from {name or source or 'an unknown donor'}",
-                    "Wait for it, or abort it on that server with KILL QUERY and the thread ID from the evidence.",
-                    member=self.recipient.name,
-                    source=source,
-                    thread=self.own.clone.thread,
-                ),
-            )
+        return refuse(
+            "clone_in_progress",
+            f"{self.recipient.name} is being cloned from {name or source or 'an unknown donor'}",
+            "Wait for it, or abort it on that server with KILL QUERY and the thread ID from the evidence.",
+            member=self.recipient.name,
+            source=source,
+            thread=self.own.clone.thread,
         )
 
     def _why_unneeded(self) -> str:
@@ -415,14 +407,14 @@ class _Planner:
         yield from check_given_up(state.server_uuid, withdrawals)
         yield from self._plugin(name)
         if state.server_uuid == self.primary_uuid:
-            yield _reason(
+            yield make_reason(
                 "member_is_primary",
                 f"cannot clone into {name}: it is the primary",
                 "Switch over first (mysql_failover with mode planned), then take it out of service.",
                 member=name,
             )
         elif self.term and state.server_uuid in {m.server_uuid for m in self.term.acknowledgers}:
-            yield _reason(
+            yield make_reason(
                 "member_registered",
                 f"{name} is a registered semi-sync replica and may have the only copy of some transactions",
                 "Take it out of service first (mysql_member with state out_of_service); converging brings it back.",
@@ -431,14 +423,14 @@ class _Planner:
             )
         # A failed clone may have left super_read_only off. That server has no data, and only administrators can write.
         if not state.super_read_only and not (own.wiped_by_clone and state.read_only):
-            yield _reason(
+            yield make_reason(
                 "server_is_writable",
                 f"cannot clone into {name}: it is writable",
                 "Confirm that it is not the primary, run SET GLOBAL super_read_only = ON on it, then run again.",
                 member=name,
             )
         if state.semi_sync.replica_active:
-            yield _reason(
+            yield make_reason(
                 "still_acknowledges",
                 f"{name} is an active semi-sync replica and may have the only copy of some transactions",
                 "Run mysql_replication, or take it out of service with mysql_member. Both disable semi-sync in the"
@@ -446,7 +438,7 @@ class _Planner:
                 member=name,
             )
         if own.sources_of:
-            yield _reason(
+            yield make_reason(
                 "is_a_source",
                 f"{name} is the source of {len(own.sources_of)} replicas ({', '.join(sorted(set(own.sources_of)))})",
                 "Repoint them to the primary first (mysql_member with state repointed).",
@@ -455,7 +447,7 @@ class _Planner:
             )
         wipes = self._overwritten_data()
         if wipes and not self.request.expendable:
-            yield _reason(
+            yield make_reason(
                 "recipient_has_data",
                 f"{name} is not empty: it has {wipes}",
                 self._data_next_step(),
@@ -465,7 +457,7 @@ class _Planner:
                 only_here=str(self._errant(state)),
             )
         if not own.may_clone:
-            yield _reason(
+            yield make_reason(
                 "clone_privilege_missing",
                 f"the login account on {name} lacks CLONE_ADMIN",
                 "Run the server role on that host; it grants CLONE_ADMIN to the admin account.",
@@ -485,7 +477,7 @@ class _Planner:
 
     def _plugin(self, name: str) -> Iterator[Reason]:
         if not self.facts[name].plugin_active:
-            yield _reason(
+            yield make_reason(
                 "clone_plugin_missing",
                 f"the clone plugin of {name} is not active",
                 "Run the server role on that host; its configuration file loads the plugin.",
@@ -495,7 +487,7 @@ class _Planner:
     def _packet(self, name: str) -> Iterator[Reason]:
         packet = int(self.facts[name].variables.get("max_allowed_packet") or MIN_PACKET)
         if packet < MIN_PACKET:
-            yield _reason(
+            yield make_reason(
                 "max_allowed_packet_small",
                 f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
                 "Set max_allowed_packet to at least 2M on that server and in its configuration file.",
@@ -506,7 +498,7 @@ class _Planner:
     def _locks(self, name: str, why: str) -> Iterator[Reason]:
         held = self.facts[name].backup_locks
         if held:
-            yield _reason(
+            yield make_reason(
                 "backup_lock_held",
                 f"{name}: a DDL statement or a backup holds the backup lock ({'; '.join(held[:3])}), and {why}",
                 "Wait for it to finish, or KILL that connection.",
@@ -557,12 +549,14 @@ class _Planner:
     def _donor_reasons(self, donor: ServerState) -> Iterator[Reason]:
         name, donor_facts = donor.name, self.facts[donor.name]
         if name == self.recipient.name:
-            yield _reason("donor_is_recipient", f"{name} cannot be its own donor", "Choose another donor.", member=name)
+            yield make_reason(
+                "donor_is_recipient", f"{name} cannot be its own donor", "Choose another donor.", member=name
+            )
             return
         yield from self._plugin(name)
         acknowledging = self._acknowledging()
         if name in acknowledging and len(acknowledging) <= self._k:
-            yield _reason(
+            yield make_reason(
                 "donor_is_last_acknowledger",
                 f"only {len(acknowledging)} semi-sync replicas are active and {self._k} are required: using {name} as"
                 " the donor would slow every commit",
@@ -573,7 +567,7 @@ class _Planner:
             )
         errant_gtids = self._errant(donor) if name != self.primary_name else EMPTY
         if errant_gtids:
-            yield _reason(
+            yield make_reason(
                 "errant_transactions",
                 f"{name} has the errant transactions {errant_gtids}, which a clone would inherit",
                 self._alternative,
@@ -582,7 +576,7 @@ class _Planner:
             )
         gap = self.primary.purged - donor.executed if self.primary and name != self.primary_name else EMPTY
         if gap:
-            yield _reason(
+            yield make_reason(
                 "purged_transactions_needed",
                 f"{name} lacks {gap}, which {self.primary_name} has purged, so a clone of it could not replicate",
                 f"{'Take a full backup, and run again. ' if self.request.restored else ''}{self._alternative}",
@@ -591,7 +585,7 @@ class _Planner:
             )
         lacks = permanently_missing(donor, self.primary) if self.primary and name != self.primary_name else ""
         if lacks and not gap:
-            yield _reason(
+            yield make_reason(
                 "donor_incomplete",
                 f"a clone of {name} would permanently lack data: {lacks}",
                 "Run again to restore the backup again."
@@ -600,7 +594,7 @@ class _Planner:
                 member=name,
             )
         if donor.applier and donor.applier.error_number and donor.applier.state == OFF:
-            yield _reason(
+            yield make_reason(
                 "applier_broken",
                 f"{name}: the applier stopped ({donor.applier.error_number}): its data may differ",
                 self._alternative,
@@ -608,20 +602,20 @@ class _Planner:
                 errno=donor.applier.error_number,
             )
         if donor.fenced:
-            yield _reason(
+            yield make_reason(
                 "donor_offline",
                 f"{name} is in offline_mode (fenced), so the recipient cannot connect",
                 self._alternative,
             )
         if donor_facts.is_donor or donor_facts.running or donor_facts.local_running:
-            yield _reason(
+            yield make_reason(
                 "clone_in_progress",
                 f"{name} is busy with another clone, and only one can run at a time",
                 "Wait for it to finish, or choose another donor.",
                 member=name,
             )
         if donor_facts.wiped_by_clone:
-            yield _reason(
+            yield make_reason(
                 "clone_incomplete",
                 f"{name} has no data, because an earlier clone into it failed",
                 self._alternative,
@@ -629,7 +623,7 @@ class _Planner:
             )
         if donor_facts.not_innodb:
             shown = ", ".join(donor_facts.not_innodb[:LISTED])
-            yield _reason(
+            yield make_reason(
                 "tables_not_innodb",
                 f"{name}: {len(donor_facts.not_innodb)} tables are not InnoDB and would be cloned empty: {shown}",
                 "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
@@ -638,14 +632,14 @@ class _Planner:
                 count=len(donor_facts.not_innodb),
             )
         if donor_facts.account:
-            yield _reason(
+            yield make_reason(
                 "clone_account_unfit",
                 f"{name}: the clone account {donor_facts.account}",
                 "Run the server role; it creates the clone account on every server.",
                 member=name,
             )
         if not donor_facts.tls:
-            yield _reason(
+            yield make_reason(
                 "donor_without_tls",
                 f"{name} has TLS disabled on its main port, and cloning requires TLS",
                 "Run the server role on that host; it creates the certificates.",
@@ -653,7 +647,7 @@ class _Planner:
             )
         member = self._member(name)
         if member and str(member.replication_port) == donor_facts.variables.get("mysqlx_port"):
-            yield _reason(
+            yield make_reason(
                 "donor_port_is_mysqlx",
                 f"{name}: port {member.replication_port} is the X Protocol port",
                 "Give the port of the classic protocol as replication_port.",
@@ -667,7 +661,7 @@ class _Planner:
             return
         donor_facts = self.facts[donor.name]
         if not Dialect(version_tuple(self.recipient.version)).clone_compatible(version_tuple(donor.version)):
-            yield _reason(
+            yield make_reason(
                 "versions_differ",
                 f"{name} runs {self.recipient.version} and {donor.name} runs {donor.version}: CLONE needs the same"
                 " series, and before 8.0.37 the same release",
@@ -681,7 +675,7 @@ class _Planner:
             each for each in donor_facts.plugins - own.plugins if each.lower() not in donor_facts.installed
         )
         if missing and own.plugins:
-            yield _reason(
+            yield make_reason(
                 "plugins_missing",
                 f"{name} lacks plugins that {donor.name} has: {', '.join(missing)}",
                 "Install them on the recipient (its configuration file loads them), then run again.",
@@ -697,7 +691,7 @@ class _Planner:
             details = "; ".join(
                 f"{key} {', '.join(f'{n}: {v}' for n, v in of.items())}" for key, of in differing.items()
             )
-            yield _reason(
+            yield make_reason(
                 "clone_settings_differ",
                 f"{name} and {donor.name} differ in settings that must match for a clone: {details}",
                 "Set the donor's values on the recipient. innodb_page_size, innodb_data_file_path and"
@@ -705,7 +699,7 @@ class _Planner:
                 settings=differing,
             )
         if donor_facts.encrypted and not own.keyring:
-            yield _reason(
+            yield make_reason(
                 "keyring_missing",
                 f"{donor_facts.encrypted} tablespaces of {donor.name} are encrypted, and {name} has no active keyring",
                 "Set mysql_ha_keyring to file, or set up another keyring on the recipient. Then run again.",
@@ -713,7 +707,7 @@ class _Planner:
                 encrypted=donor_facts.encrypted,
             )
         if own.free is not None and own.free < self.needed(donor):
-            yield _reason(
+            yield make_reason(
                 "disk_space_short",
                 f"{name} has {format_size(own.free)} free and needs {format_size(self.needed(donor))}"
                 f" for the data of {donor.name}",

@@ -9,7 +9,7 @@ from types import MappingProxyType
 from typing import Mapping, Optional, Sequence, Union
 
 from ..gtid import GtidSet, union
-from ..refusal import Reason, Refusal
+from ..refusal import Reason, Refusal, make_reason
 from ..server.settings import promotion_blockers
 from ..server.state import Member, Observation, ServerState
 from ..topology.diagnose import Diagnosis
@@ -19,7 +19,6 @@ from .plan import (
     Request,
     Start,
     in_primary_city,
-    make_reason,
     make_refusal,
     marked_never_promote,
     other_city_needs_approval,

@@ -12,7 +12,7 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence, Union
 
 from ..gtid import EMPTY, GtidSet
-from ..refusal import Reason, Refusal, is_operator_name
+from ..refusal import Reason, Refusal, is_operator_name, make_reason
 from ..server.state import (
     NOT_SUPPORTED,
     ON,
@@ -124,10 +124,6 @@ class NextTerm:
 
 def make_refusal(*reasons: Reason) -> Refusal:
     return Refusal(tuple(reasons))
-
-
-def make_reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
-    return Reason(code, message, evidence, next_step)
 
 
 def registered_names(term: TermRow, observation: Observation) -> dict[str, str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Union
 
-from ..refusal import Reason, Refusal
+from ..refusal import Refusal, refuse
 from ..server.dialect import version_tuple
 from . import steps
 from .state import MULTI_PRIMARY, ONLINE, Node, Snapshot
@@ -16,10 +16,10 @@ def choose_target(snapshot: Snapshot, requested: str) -> Union[Node, Refusal]:
     source = snapshot.source
     if source is None:
         how = "Run the playbook lossless.mysql_ha.recover_cluster."
-        return _refuse("cluster_does_not_serve", "cannot switch over: no member has quorum", how)
+        return refuse("cluster_does_not_serve", "cannot switch over: no member has quorum", how)
     if source.mode == MULTI_PRIMARY:
         how = "To have one primary, set mysql_ha_group_mode to single_primary and run lossless.mysql_ha.site."
-        return _refuse("no_switchover_target", "cannot switch over: every member is a primary", how)
+        return refuse("no_switchover_target", "cannot switch over: every member is a primary", how)
     if requested == source.name:
         return source
     online = {peer.server_uuid for peer in source.view if peer.state == ONLINE}
@@ -30,11 +30,11 @@ def choose_target(snapshot: Snapshot, requested: str) -> Union[Node, Refusal]:
     ]
     if not candidates:
         why = f"{requested} is not a reachable ONLINE member" if requested else "no secondary is reachable and ONLINE"
-        return _refuse("no_switchover_target", f"cannot switch over: {why}", "Check lossless.mysql_ha.status.")
+        return refuse("no_switchover_target", f"cannot switch over: {why}", "Check lossless.mysql_ha.status.")
     oldest = min(version_tuple(peer.version) for peer in source.view if peer.version)
     eligible = [each for each in candidates if version_tuple(each.server.version) <= oldest]
     if not eligible:
-        return _refuse(
+        return refuse(
             "switchover_target_too_new",
             f"cannot switch over to {', '.join(each.name for each in candidates)}: a primary must run the group's"
             f" oldest release, {'.'.join(map(str, oldest))}",
@@ -52,7 +52,3 @@ def plan_steps(snapshot: Snapshot, requested: str) -> Union[tuple[steps.Step, ..
     if source is None or target is source:
         return ()
     return steps.CatchUp(target.name, source.name), steps.SetPrimary(source.name, target.name)
-
-
-def _refuse(code: str, message: str, next_step: str) -> Refusal:
-    return Refusal.of([Reason(code, message, {}, next_step)])

@@ -15,7 +15,7 @@ from typing import Optional, Sequence
 
 from ..commands import Ended
 from ..durable_file import sync_directory
-from ..errors import HaError
+from ..errors import HaError, os_error
 from . import programs
 
 FILE, DIRECTORY, ANY_DIRECTORY, PERMISSIONS = "file", "directory", "any_directory", "permissions"
@@ -97,11 +97,8 @@ def converge(entries: Sequence[Entry], *, dry: bool) -> list[Change]:
 
 
 def file_error(error: OSError) -> HaError:
-    return HaError(
-        "file_error",
-        f"{error.filename or 'cannot write a file'}: {error.strerror}",
-        next_step="Check the path, its permissions and the free space on this host, and run again.",
-    )
+    next_step = "Check the path, its permissions and the free space on this host, and run again."
+    return os_error("file_error", error.filename or "cannot write a file", error, next_step)
 
 
 def _permissions(entry: Entry, *, dry: bool) -> _Permissions:

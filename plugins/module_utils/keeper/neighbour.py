@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 from typing import Optional
 
-from ..errors import HaError
+from ..errors import HaError, os_error
 from . import frames
 
 _SO_ATTACH_FILTER = 26
@@ -194,9 +194,5 @@ class NeighbourSocket:
 
 
 def _link_failed(interface: str, error: OSError) -> HaError:
-    return HaError(
-        "link_failed",
-        f"{interface}: {error.strerror or error}",
-        evidence={"interface": interface, "errno": error.errno},
-        next_step="Check that the interface is up.",
-    )
+    next_step = "Check that the interface is up."
+    return os_error("link_failed", interface, error, next_step, interface=interface, errno=error.errno)

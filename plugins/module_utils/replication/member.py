@@ -18,10 +18,10 @@ No operation skips a transaction.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Iterator, Optional
+from typing import Iterator, Optional
 
 from ..errors import defect
-from ..refusal import Reason, Refusal
+from ..refusal import Reason, Refusal, make_reason
 from ..server.state import OFF, Member, ServerState, TermRow
 from ..topology.diagnose import lag
 from ..topology.durability import availability_risks
@@ -98,23 +98,19 @@ def _as_registered(request: Request, situation: Situation, desired: DesiredState
     )
 
 
-def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
-    return Reason(code, message, evidence, next_step)
-
-
 def _common_problems(
     request: Request, situation: Situation, desired: DesiredState, primary: Optional[Primary]
 ) -> Iterator[Reason]:
     """Yield the reasons against any operation, which must be ruled out before a planner can be built."""
     if request.member not in desired.names:
-        yield _reason(
+        yield make_reason(
             "unknown_member",
             f"there is no member {request.member!r}",
             "Name a member of the cluster.",
             members=sorted(desired.names),
         )
     if situation.term is None and situation.observation.states:
-        yield _reason(
+        yield make_reason(
             "acknowledgers_unknown", "there is no membership record: no semi-sync replica is registered", _CONVERGE
         )
     yield from refusals.check_primary(situation, desired, primary)
@@ -156,7 +152,7 @@ class _MemberPlanner(Planner):
         yield from self._drift_problems()
         if name == self.primary.name:
             if operation != BRING_BACK:
-                yield _reason(
+                yield make_reason(
                     "member_is_primary",
                     f"{name} is the primary, and this operation applies only to replicas",
                     "Switch over first (mysql_failover, mode planned).",
@@ -164,7 +160,7 @@ class _MemberPlanner(Planner):
                 )
             return
         if self.entry is None:
-            yield _reason(
+            yield make_reason(
                 "member_not_registered",
                 f"{name} is not in the membership record",
                 "Run mysql_replication (playbook lossless.mysql_ha.site): it seeds and registers new members.",
@@ -175,7 +171,7 @@ class _MemberPlanner(Planner):
             if operation != TAKE_OUT:
                 silent = self.situation.observation.silent[name]
                 out = self.entry is not None and self.entry.out
-                yield _reason(
+                yield make_reason(
                     "member_does_not_answer",
                     silent.message,
                     silent.next_step + ("" if out else " It can be taken out of service meanwhile."),
@@ -201,14 +197,14 @@ class _MemberPlanner(Planner):
             if s.name != self.request.member and self._acknowledging(s) and not self._may_acknowledge(s)
         ]
         if found:
-            yield _reason("not_as_registered", "; ".join(found), _CONVERGE, primary=own.name, k=self._k)
+            yield make_reason("not_as_registered", "; ".join(found), _CONVERGE, primary=own.name, k=self._k)
 
     def _member_problems(self, state: ServerState) -> Iterator[Reason]:
         operation = self.request.operation
         if operation == TAKE_OUT:
             seen, account = state.receiver, account_of(self.desired, state)
             if seen is not None and self._replicates_from_primary(state) and seen.user != account:
-                yield _reason(
+                yield make_reason(
                     "login_not_its_own",
                     f"{state.name} replicates as {seen.user} instead of {account}, so it cannot be locked out alone",
                     "Re-point it first (mysql_member, state repointed), so that it uses its own account.",
@@ -218,7 +214,7 @@ class _MemberPlanner(Planner):
         if operation in (TAKE_OUT, STOP) or (operation == FOLLOW and self._stop_if_errant()):
             return
         if operation == FOLLOW and self._is_stopped_on_purpose(state):
-            yield _reason(
+            yield make_reason(
                 "replica_stopped",
                 f"{state.name} is out of service or its applier is stopped, so it is not re-pointed automatically",
                 "To resume replication, re-point it (mysql_member, state repointed).",
@@ -235,7 +231,7 @@ class _MemberPlanner(Planner):
             found = [reason for reason in found if reason.code != "applier_broken"]
             wrong_source = self._wrong_source(state)
             if wrong_source:
-                yield _reason(
+                yield make_reason(
                     "not_following_primary",
                     f"{state.name}: {wrong_source}",
                     "Re-point it (mysql_member, state repointed), which also starts it.",
@@ -248,7 +244,7 @@ class _MemberPlanner(Planner):
         yield from found
         empty = not state.witness and not state.executed and not (state.receiver and state.receiver.source_host)
         if empty or self.situation.facts_of(state.name).wiped_by_clone:
-            yield _reason(
+            yield make_reason(
                 "member_is_empty",
                 f"{state.name} is empty",
                 "Run mysql_replication (playbook lossless.mysql_ha.site): it clones new members.",

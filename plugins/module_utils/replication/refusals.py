@@ -7,10 +7,10 @@ They are checked before every step, so a reason that arises during a run stops i
 from __future__ import annotations
 
 import collections
-from typing import Any, Iterator, Optional, Sequence
+from typing import Iterator, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
-from ..refusal import Reason
+from ..refusal import Reason, make_reason
 from ..server import settings
 from ..server.applier_errors import advise_on_applier
 from ..server.dialect import MAX_COPIES, version_tuple
@@ -35,10 +35,6 @@ from .situation import DesiredState, Primary, Situation, account_of
 
 LONGEST_DELAY = 2**31 - 1
 """The maximum of SOURCE_DELAY, in seconds."""
-
-
-def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
-    return Reason(code, message, evidence, next_step)
 
 
 def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[Primary]) -> tuple[Reason, ...]:
@@ -67,12 +63,12 @@ def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[
 def _invalid_options(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     names = sorted(desired.names)
     if desired.primary and desired.primary not in desired.names:
-        yield _reason(
+        yield make_reason(
             "unknown_primary", f"{desired.primary!r} is not a member", "Name one of the members.", members=names
         )
     unknown = sorted(desired.expendable - desired.names)
     if unknown:
-        yield _reason(
+        yield make_reason(
             "unknown_expendable",
             f"expendable names servers that are not members: {', '.join(unknown)}",
             "List only members in expendable.",
@@ -81,7 +77,7 @@ def _invalid_options(situation: Situation, desired: DesiredState) -> Iterator[Re
     yield from _delays(desired)
     possible = sum(m.acknowledges for m in desired.members) - 1
     if not 1 <= desired.k <= max(possible, 0):
-        yield _reason(
+        yield make_reason(
             "acknowledgements_impossible",
             f"k={desired.k} with {max(possible, 0)} semi-sync replicas: no commit could ever be acknowledged",
             "Set acknowledgements (mysql_ha_wait_for_replica_count) between 1 and the number of semi-sync replicas, or"
@@ -94,14 +90,14 @@ def _invalid_options(situation: Situation, desired: DesiredState) -> Iterator[Re
 def _delays(desired: DesiredState) -> Iterator[Reason]:
     for member in desired.members:
         if not 0 <= member.replication_delay <= LONGEST_DELAY:
-            yield _reason(
+            yield make_reason(
                 "replication_delay_invalid",
                 f"{member.name}: a replication delay of {member.replication_delay} s is out of range",
                 f"Set replication_delay (mysql_ha_replication_delay) to 0 to {LONGEST_DELAY} seconds.",
                 member=member.name,
             )
         elif member.replication_delay and not member.read_replica:
-            yield _reason(
+            yield make_reason(
                 "delayed_replica_acknowledges",
                 f"{member.name} is a delayed semi-sync replica: it could be the only server with an acknowledged"
                 " transaction, and a failover would have to wait for its delay",
@@ -115,12 +111,12 @@ def _rebuilds(situation: Situation, desired: DesiredState, primary: Primary) -> 
         name, silent = member.name, situation.observation.silent.get(member.name)
         if name == primary.name:
             how = "Run the playbook lossless.mysql_ha.switchover first."
-            yield _reason("member_is_primary", f"cannot rebuild {name}: it is the primary", how, member=name)
+            yield make_reason("member_is_primary", f"cannot rebuild {name}: it is the primary", how, member=name)
         elif silent:
             how = f"{silent.next_step} If mysqld cannot start, move its data directory away, and run site."
-            yield _reason("member_does_not_answer", f"cannot rebuild {silent.message}", how, member=name)
+            yield make_reason("member_does_not_answer", f"cannot rebuild {silent.message}", how, member=name)
         elif member.witness:
-            yield _reason("unknown_expendable", f"{name} is a witness", "Name a database server.", member=name)
+            yield make_reason("unknown_expendable", f"{name} is a witness", "Name a database server.", member=name)
 
 
 def check_clone_of_registered(
@@ -138,14 +134,14 @@ def check_clone_of_registered(
         doubt = f"it has no membership record left, and {', '.join(silent)} cannot be asked"
     if doubt:
         message = f"cannot clone {state.name}, which may have taken part in a failover from {primary.name}: {doubt}"
-        return _reason("primary_in_doubt", message, "Bring the other semi-sync replicas back.", member=state.name)
+        return make_reason("primary_in_doubt", message, "Bring the other semi-sync replicas back.", member=state.name)
     return check_not_blocked(primary, names)
 
 
 def check_not_blocked(primary: ServerState, names: Sequence[str]) -> Optional[Reason]:
     """Check that a primary without enough replicas can be the donor of these."""
     if primary.writable or primary.semi_sync.wait_sessions:
-        return _reason(
+        return make_reason(
             "primary_must_restart",
             f"writes on {primary.name} are blocked until a replica is cloned, and a clone waits for blocked commits",
             f"This restarts {primary.name} read-only, and then clones: {lineage.rebuild_command(*names)}",
@@ -159,7 +155,7 @@ def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -
     """Check that a server can be promoted. This is about the inventory, so members out of service count."""
     others = [m for m in desired.members if m.name != primary.name and not m.read_replica]
     if others and all(m.promotion_obstacle for m in others):
-        yield _reason(
+        yield make_reason(
             "nothing_promotable",
             f"no replica could replace {primary.name}: every semi-sync replica is marked never_promote or is a witness",
             "Remove mysql_ha_never_promote from one of them, or add a replica.",
@@ -167,7 +163,7 @@ def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -
         )
     first = desired.member(desired.primary)
     if situation.term is None and first is not None and first.promotion_obstacle:
-        yield _reason(
+        yield make_reason(
             "never_promoted",
             f"{first.name} is named as the first primary, but is {first.promotion_obstacle}",
             "Name another server, or remove the setting.",
@@ -185,7 +181,7 @@ def _unusable(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     registered = {m.name for m in situation.term.members}
     for name, silent in situation.observation.silent.items():
         if name in desired.names and silent.alive and (silent.kind == NOT_SUPPORTED or name not in registered):
-            yield _reason(
+            yield make_reason(
                 f"connect_{silent.kind}",
                 silent.message,
                 f"{silent.next_step} Or remove it from the members.",
@@ -209,7 +205,7 @@ def _identities(situation: Situation, desired: DesiredState) -> Iterator[Reason]
                     if what == "server_uuid"
                     else "Give each server a unique server_id."
                 )
-                yield _reason(
+                yield make_reason(
                     f"duplicate_{what}", f"{', '.join(names)} share {what} {value}", fix, members=names, value=value
                 )
 
@@ -220,7 +216,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
     # An offline server accepts no application writes. Whether it may be brought online is checked per server.
     writable = sorted(s.name for s in observation.states.values() if s.writable and not s.fenced)
     if len(writable) > 1:
-        yield _reason(
+        yield make_reason(
             "several_writable",
             f"several servers are writable (split brain): {', '.join(writable)}",
             "Find out which one the applications used. Restart mysqld on the others, so that they start read-only.",
@@ -230,7 +226,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
     if situation.term is None:
         yield from _unreachable_before_registration(situation, desired)
     if primary is None and observation.states:
-        yield _reason(
+        yield make_reason(
             "primary_not_determined",
             "cannot determine the primary: nothing identifies one, and no server has all transactions of the others",
             "Inspect the servers with mysql_topology_info. Archive a demoted server's transactions, then list it in"
@@ -241,7 +237,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
         return
     if situation.state(primary.name) is None or primary.name not in desired.names:
         silent = observation.silent.get(primary.name)
-        yield _reason(
+        yield make_reason(
             "primary_does_not_answer" if primary.name in desired.names else "primary_not_a_member",
             f"{primary.name} is the primary of record ({primary.why})"
             + (f" but is unreachable: {silent.message}" if silent else " but is not among the members"),
@@ -252,7 +248,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
         return
     other_writable = [name for name in writable if name != primary.name]
     if other_writable:
-        yield _reason(
+        yield make_reason(
             "writable_stranger",
             f"{', '.join(other_writable)} is writable but is not the primary ({primary.name}: {primary.why})",
             "Find out what was written there. Restart mysqld on it, so that it starts read-only, then run again.",
@@ -263,7 +259,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
     if state is None:
         raise AssertionError("the primary was found among the states")
     if state.fenced and state.writable:
-        yield _reason(
+        yield make_reason(
             "primary_offline",
             f"{primary.name} is the primary ({primary.why}) but is offline: neither clients nor replicas can connect",
             "Find out who set offline_mode. Restart mysqld on it, so that it starts read-only and online, then run"
@@ -272,7 +268,7 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
             server_uuid=primary.server_uuid,
         )
     if state.receiver and state.receiver.state != OFF:
-        yield _reason(
+        yield make_reason(
             "primary_follows",
             f"{primary.name} is the primary but replicates from {state.receiver.source_host}",
             "Find out what it replicates, then run STOP REPLICA on it.",
@@ -293,14 +289,14 @@ def _unreachable_before_registration(situation: Situation, desired: DesiredState
     observation = situation.observation
     evidence = {m.name: observation.silent[m.name].message for m in desired.members if m.name in observation.silent}
     if evidence and not observation.states:
-        yield _reason(
+        yield make_reason(
             "member_does_not_answer",
             f"no member is reachable: {'; '.join(evidence.values())}",
             observation.next_step,
             silent=evidence,
         )
     elif evidence:
-        yield _reason(
+        yield make_reason(
             "member_does_not_answer",
             f"there is no membership record yet, so every member must be reachable: {'; '.join(evidence.values())}",
             f"{observation.next_step} Or remove it from the members, once you know that it has no data and accepts no"
@@ -325,7 +321,7 @@ def _primary_quorum(
     required = durability.confirmations_required(term.n, term.k) if term.n else 0
     enough = durability.freeze_required(term.n, term.k) if term.n else 0
     if len(confirming) < required and len(reachable) < enough:
-        yield _reason(
+        yield make_reason(
             "quorum_not_reached",
             f"{primary.name} is read-only and has no quorum: {len(confirming)} of {term.n} semi-sync replicas are"
             f" reachable and have no other source; {required} are required to rule out a promotion",
@@ -343,7 +339,7 @@ def _primary_quorum(
         if lacking:
             ahead[member.name] = str(lacking)
     if ahead:
-        yield _reason(
+        yield make_reason(
             "primary_lacks_transactions",
             f"{primary.name} lost transactions that it had sent to {', '.join(sorted(ahead))}",
             "It lost committed transactions. Fail over to a semi-sync replica (mysql_failover, mode emergency).",
@@ -374,7 +370,7 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
                 if answer.k_required > MAX_COPIES
                 else f"It needs k={answer.k_required} and at least as many semi-sync replicas: add replicas outside it"
             )
-            yield _reason(
+            yield make_reason(
                 "disaster_level_not_survived",
                 f"losing the {level} of {primary.name} could lose acknowledged transactions with k={desired.k}:"
                 f" {len(answer.lost_acknowledgers)} of {statement.n} semi-sync replicas are inside it",
@@ -397,7 +393,7 @@ def _data(situation: Situation, desired: DesiredState, primary: Primary) -> Iter
         if s and account_of(desired, s) not in facts.replication_accounts
     )
     if lacking:
-        yield _reason(
+        yield make_reason(
             "replication_account_missing",
             f"{primary.name} has no account {', '.join(lacking)}",
             "Run the server role on all members: it creates each replica's account on every server.",
@@ -420,7 +416,7 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
     drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in filter_drift]
     if drifted:
         what = ", ".join(f"{d.name}={d.actual} (must be {d.expected})" for d in drifted)
-        yield _reason(
+        yield make_reason(
             "settings_drift",
             f"{state.name}: {what}",
             _hint_for_drift([d.name for d in drifted]),
@@ -428,7 +424,7 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
             drift=[{"name": d.name, "expected": d.expected, "actual": d.actual, "why": d.why} for d in drifted],
         )
     if not (state.semi_sync.source_installed and state.semi_sync.replica_installed):
-        yield _reason(
+        yield make_reason(
             "semi_sync_missing",
             f"{state.name}: a semi-sync plugin is not installed",
             "Run the server role on that host: both plugins are loaded by the configuration file.",
@@ -440,7 +436,7 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
         situation.facts_of(state.name).filters
     )
     if filters:
-        yield _reason(
+        yield make_reason(
             "replication_filters",
             f"{state.name} has replication filters: {', '.join(filters)}",
             "Remove the filters: a filtered replica acknowledges transactions that it discards. That does not restore"
@@ -450,7 +446,7 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
         )
     others = list(state.other_channels)
     if others:
-        yield _reason(
+        yield make_reason(
             "other_channels",
             f"{state.name} has additional replication channels: {', '.join(others)}",
             "Use migrate_in until its cutover: the source takes the writes."
@@ -472,7 +468,7 @@ def check_replica(
         yield from barred
         return
     if version_tuple(state.version)[:2] < version_tuple(primary.version)[:2]:
-        yield _reason(
+        yield make_reason(
             "replica_older_than_primary",
             f"{state.name} runs {state.version}, older than {primary.name} ({primary.version})",
             "Upgrade the replicas first: an older server may not be able to read a newer server's binlog.",
@@ -481,14 +477,14 @@ def check_replica(
         )
     names = "lower_case_table_names"
     if state.settings.get(names) != primary.settings.get(names):
-        yield _reason(
+        yield make_reason(
             "lower_case_table_names_differ",
             f"{state.name} and {primary.name} differ in {names}",
             "It can only be set when a server is initialized. Initialize the replica again.",
             member=state.name,
         )
     if state.fenced and state.writable:
-        yield _reason(
+        yield make_reason(
             "fenced_not_read_only",
             f"{state.name} is a fenced (offline) old primary with {state.semi_sync.wait_sessions} waiting commits",
             "Restart mysqld on it (systemctl restart), so that it starts read-only and online. Its keeper could not set"
@@ -498,7 +494,7 @@ def check_replica(
         )
         return
     if state.semi_sync.source_enabled and state.semi_sync.wait_sessions and not state.receiver:
-        yield _reason(
+        yield make_reason(
             "commits_wait",
             f"{state.name} is not the primary, but has {state.semi_sync.wait_sessions} waiting commits",
             "Kill those sessions first (fence it). Disabling semi-sync would return OK to their clients.",
@@ -507,7 +503,7 @@ def check_replica(
         )
     source = situation.facts_of(state.name).cloning
     if source:
-        yield _reason(
+        yield make_reason(
             "clone_in_progress",
             f"{state.name} is being cloned from {source}",
             "Wait for the clone to finish (mysql_clone shows its progress), then run again.",
@@ -519,7 +515,7 @@ def check_replica(
         return
     errant_gtids = errant(situation, state, primary)
     if errant_gtids:
-        yield _reason(
+        yield make_reason(
             "errant_transactions",
             f"{state.name} has errant transactions: {errant_gtids}",
             f"Archive them and rejoin it: {lineage.rejoin_command(state.name)}"
@@ -532,7 +528,7 @@ def check_replica(
         return
     tables = unlogged_tables(situation, state)
     if tables:
-        yield _reason(
+        yield make_reason(
             "data_without_transactions",
             f"{state.name} has {tables} tables but no GTIDs",
             "Their data cannot be verified against the primary. To become a replica it must be cloned, which overwrites"
@@ -544,7 +540,7 @@ def check_replica(
     returned = situation.facts_of(primary.name).returns.get(state.server_uuid)
     if returned in (DIFFERENT, TO_BE_CLONED):
         found = "its rows differ from those of" if returned == DIFFERENT else "it cannot be verified against"
-        yield _reason(
+        yield make_reason(
             "rewound_and_different" if returned == DIFFERENT else "has_to_be_cloned",
             f"{state.name} returned after a failover, and {found} {primary.name}",
             f"See lossless_ha.rejoin and journalctl -u lossless-mysql-ha-rejoin on {state.name}. Then list it in"
@@ -554,7 +550,7 @@ def check_replica(
         return
     gap = primary.purged - state.stored
     if gap and state.executed:
-        yield _reason(
+        yield make_reason(
             "purged_transactions_needed",
             f"{state.name} lacks {gap}, which {primary.name} has purged from its binlogs",
             f"{LOAD_THE_DUMP}."
@@ -566,7 +562,7 @@ def check_replica(
     broken = state.applier
     if broken and broken.error_number and broken.state == OFF:
         error = situation.facts_of(state.name).applier_error or broken.error
-        yield _reason(
+        yield make_reason(
             "applier_broken",
             f"{state.name}: the applier stopped: {error} ({broken.error_number})",
             advise_on_applier(state.name, broken.error_number),

@@ -15,7 +15,7 @@ import dataclasses
 from typing import Iterable, Optional
 
 from ..errors import defect
-from ..refusal import Reason, Refusal
+from ..refusal import Refusal, refuse
 from ..server.state import Member, ServerState, TermRow
 from ..topology import lineage
 from . import refusals, steps
@@ -33,7 +33,7 @@ def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, as ``plan.next_step`` does. Only the names and addresses in ``desired`` apply."""
     term = situation.term
     if term is None:
-        return _refuse("no_term", "no member has a membership record", "Run the playbook lossless.mysql_ha.site.")
+        return refuse("no_term", "no member has a membership record", "Run the playbook lossless.mysql_ha.site.")
     desired = dataclasses.replace(desired, k=term.k, acknowledgement=term.acknowledgement)
     primary = find_primary(situation, desired)
     reasons = tuple(refusals.check_primary(situation, desired, primary))
@@ -45,23 +45,19 @@ def next_step(situation: Situation, desired: DesiredState) -> Decision:
     if own.writable and not own.fenced:
         return Settled(primary.name)
     if own.fenced or not (restarted_since(own, term) or _half_open(own, term)):
-        return _refuse(
+        return refuse(
             "closed_by_hand",
             f"{own.name} was made read-only or offline while it was running, not by a restart",
             "Have the operator who made that change undo it, or run the playbook lossless.mysql_ha.site.",
         )
     promoted = _traces_of_a_promotion(situation, own)
     if promoted:
-        return _refuse(
+        return refuse(
             "promotion_begun",
             f"{promoted}: another server was at least partly promoted",
             "Wait for the manager to complete the interrupted failover, or run mysql_failover again.",
         )
     return _ReopenPlanner(situation, desired, primary).decide()
-
-
-def _refuse(code: str, message: str, next_step: str) -> Refusal:
-    return Refusal((Reason(code, message, {}, next_step),))
 
 
 def restarted_since(own: ServerState, term: TermRow) -> bool:

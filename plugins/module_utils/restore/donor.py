@@ -22,7 +22,7 @@ from ..backup import programs, repository_reader
 from ..backup.coverage import ArchivedBinlog
 from ..backup.repository import Repository
 from ..backup.scratch_mysqld import ScratchMysqld
-from ..errors import HaError
+from ..errors import HaError, directory_error
 from ..server.session import ConnectFailed
 from ..server.state import LOGIN_FAILED
 from . import run
@@ -149,12 +149,8 @@ def _precheck(request: Request, copy: RestoredCopy) -> None:
                 pass
         place = tempfile.mkdtemp(prefix="probe-", dir=parent)
     except OSError as error:
-        raise HaError(
-            "restore_place_unusable",
-            f"{error.filename or parent}: {error.strerror}",
-            evidence={"directory": parent, "errno": error.errno},
-            next_step=f"Run the playbook, which creates this path, as a user with sudo rights. {_CLONE}",
-        ) from error
+        next_step = f"Run the playbook, which creates this path, as a user with sudo rights. {_CLONE}"
+        raise directory_error("restore_place_unusable", parent, error, next_step) from error
     try:
         # The only way to learn whether AppArmor or SELinux allows this directory is to try it.
         with ScratchMysqld(

@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 from ..backup import background, jobs, programs
 from ..backup.disk_space import GAVE_WAY
 from ..backup.repository import Repository
-from ..errors import HaError
+from ..errors import HaError, directory_error
 from . import xa
 from .instance import RestoredCopy
 from .plan import RestorePlan
@@ -124,12 +124,8 @@ def translate_os_errors(request: Request) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise HaError(
-            "restore_place_unusable",
-            f"{error.filename or request.into}: {error.strerror}",
-            evidence={"directory": request.into, "errno": error.errno},
-            next_step=f"Free disk space or correct the permissions, or {_ELSEWHERE}. Then restore again.",
-        ) from error
+        next_step = f"Free disk space or correct the permissions, or {_ELSEWHERE}. Then restore again."
+        raise directory_error("restore_place_unusable", request.into, error, next_step) from error
 
 
 # --- module interface ------------------------------------------------------------------------------------------------

@@ -31,7 +31,7 @@ from ..consistency import run as comparison
 from ..consistency.checkpoint import Checkpoint
 from ..consistency.report import formatting
 from ..consistency.throttle import Thresholds, Throttle
-from ..errors import HaError
+from ..errors import HaError, os_error
 from ..gtid import GtidSet
 from ..restore import catch_up
 from ..restore import run as restoring
@@ -206,12 +206,8 @@ def _exclusive_lock(into: str) -> Iterator[None]:
             next_step="Wait for it to finish.",
         ) from error
     except OSError as error:
-        raise HaError(
-            "restore_place_unusable",
-            f"{path}: {error.strerror}",
-            evidence={"directory": into},
-            next_step=advice.UNUSABLE_DIRECTORY,
-        ) from error
+        next_step = advice.UNUSABLE_DIRECTORY
+        raise os_error("restore_place_unusable", path, error, next_step, directory=into) from error
     try:
         yield
     finally:
@@ -237,12 +233,8 @@ def _record_result(repository: Repository, request: Request, outcome: Outcome) -
         finally:
             file.close()
     except OSError as error:
-        raise HaError(
-            "repository_unusable",
-            f"{path}: {error.strerror}",
-            evidence={"path": path},
-            next_step="Run this as the user who writes backups.",
-        ) from error
+        next_step = "Run this as the user who writes backups."
+        raise os_error("repository_unusable", path, error, next_step, path=path) from error
 
 
 def _state_directory(request: Request) -> str:

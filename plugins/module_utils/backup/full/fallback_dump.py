@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 from typing import Any, Callable
 
-from ...errors import HaError
+from ...errors import HaError, os_error
 from ...rows import literals
 from ...server.deadline import StallTimeout
 from ...server.session import Session
@@ -118,12 +118,8 @@ def _append(path: str, statement: bytes) -> None:
             file.writelines((b"" if file.tell() else HEAD, statement))
     except OSError as error:
         # The session would mistake a bare OSError for a connection failure.
-        raise HaError(
-            "repository_unusable",
-            f"{path}: {error.strerror}",
-            evidence={"path": path, "errno": error.errno},
-            next_step="Free up disk space or repair the file system, then take the backup again.",
-        ) from error
+        next_step = "Free up disk space or repair the file system, then take the backup again."
+        raise os_error("repository_unusable", path, error, next_step, path=path, errno=error.errno) from error
 
 
 def _incomplete(named: str, why: str) -> HaError:

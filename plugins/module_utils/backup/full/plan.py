@@ -8,10 +8,10 @@ up-to-date replicas to lagging ones. A replica with stopped replication or erran
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Iterator, Mapping, Optional, Sequence, Union
+from typing import Iterator, Mapping, Optional, Sequence, Union
 
 from ...clone.plan import LISTED, MARGIN, MIN_PACKET, SPARE, CloneFacts, permanently_missing
-from ...refusal import Reason, Refusal
+from ...refusal import Reason, Refusal, make_reason
 from ...server.dialect import Dialect, version_tuple
 from ...server.state import ON, Observation, ServerState
 from ...topology.diagnose import errant, primary_of_record
@@ -163,10 +163,6 @@ _MYSQLPUMP_REFUSAL = Reason(
 )
 
 
-def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
-    return Reason(code, message, evidence, next_step)
-
-
 class _Checks:
     """The checks for one backup request."""
 
@@ -205,7 +201,7 @@ class _Checks:
         options = self.options.source
         if options and options not in {member.name for member in self.observation.members}:
             names = [member.name for member in self.observation.members]
-            yield _reason(
+            yield make_reason(
                 "unknown_member",
                 f"there is no member {options!r}",
                 "Set source to the name of a member.",
@@ -215,7 +211,7 @@ class _Checks:
         unreachable = self.observation.silent.values()
         if not found:
             yield from (
-                _reason("member_does_not_answer", each.message, each.next_step, member=each.name, kind=each.kind)
+                make_reason("member_does_not_answer", each.message, each.next_step, member=each.name, kind=each.kind)
                 for each in unreachable
                 if options in ("", each.name)
             )
@@ -224,7 +220,7 @@ class _Checks:
         yield from best
         if len(found) > 1:
             summaries = {name: "; ".join(reason.message for reason in reasons) for name, reasons in found.items()}
-            yield _reason(
+            yield make_reason(
                 "no_backup_source",
                 "no server can be backed up: " + "; ".join(f"{name}: {why}" for name, why in summaries.items()),
                 "Fix the problem on one of them, or set source.",
@@ -237,14 +233,14 @@ class _Checks:
         host, method = self.host, self.options.method
         program = host.program
         if host.owner:
-            yield _reason(
+            yield make_reason(
                 "repository_of_another_user",
                 f"the repository belongs to {host.owner}, whose service could not remove files written by another user",
                 f"Run this as {host.owner} (become_user).",
                 owner=host.owner,
             )
         if not program.path:
-            yield _reason(
+            yield make_reason(
                 "backup_program_missing",
                 f"the method {method} needs {self.options.program}, which is not installed on this host",
                 f"Install it, or set program to its path. {_INSTALL_HINT[self._installed_like]}",
@@ -258,7 +254,7 @@ class _Checks:
         if self.sources[source].clone.encrypted:
             yield from self._encrypted_tablespaces(source)
         if host.free - host.reserved < needed:
-            yield _reason(
+            yield make_reason(
                 "disk_space_short",
                 f"the repository has {format_free_space(host.free, host.reserved)},"
                 f" but a backup of {source} needs {format_size(needed)}",
@@ -271,21 +267,21 @@ class _Checks:
     def _encrypted_tablespaces(self, source: str) -> Iterator[Reason]:
         method, has = self.options.method, f"{source} has encrypted tablespaces"
         if method == XTRABACKUP:
-            yield _reason(
+            yield make_reason(
                 "keyring_missing",
                 f"{has}, and a copy by xtrabackup would lack their keys",
                 "Use the method clone.",
                 member=source,
             )
         if method == CLONE and not self.options.encrypt:
-            yield _reason(
+            yield make_reason(
                 "stored_key_missing",
                 f"{has}, and without an encryption key their master key would be stored unencrypted next to them",
                 SET_KEY,
                 member=source,
             )
         if method == CLONE and self.host.program.path and not self.host.keyring:
-            yield _reason(
+            yield make_reason(
                 "keyring_missing",
                 f"{has}, and {self.host.program.path} on this host was installed without component_keyring_file",
                 "Install the complete MySQL server package on this host.",
@@ -304,21 +300,21 @@ class _Checks:
         evidence = {"program": program.path, "version": program.version, "server": state.version}
         program_version, server_version = version_tuple(program.version), version_tuple(state.version)
         if program.error:
-            yield _reason(
+            yield make_reason(
                 "backup_program_unfit",
                 f"cannot run {program.path}: {program.error}",
                 "Check its permissions, its libraries, and that the service's bounding set has its file capabilities.",
                 **evidence,
             )
         elif method in (CLONE, MYSQLDUMP) and "mariadb" in program.version.lower():
-            yield _reason(
+            yield make_reason(
                 "backup_program_unfit",
                 f"{program.path} is from MariaDB ({program.version})",
                 f"Install MySQL's, or set program to its path. {_INSTALL_HINT[method]}",
                 **evidence,
             )
         elif method == MYDUMPER and mydumper_release.release_of(program.version) is None:
-            yield _reason(
+            yield make_reason(
                 "backup_program_unfit",
                 f"{program.path} is mydumper {program.version}; supported are {mydumper_release.SUPPORTED}",
                 "Install the current release of mydumper, or set program to its path.",
@@ -327,7 +323,7 @@ class _Checks:
         elif method == CLONE and (
             not Dialect(program_version).clone_compatible(server_version) or program_version < server_version
         ):
-            yield _reason(
+            yield make_reason(
                 "versions_differ",
                 f"this host has mysqld {program.version}, and {state.name} runs {state.version}: a clone needs the same"
                 " series, a release that is not older, and before 8.0.37 exactly the same release",
@@ -335,7 +331,7 @@ class _Checks:
                 **evidence,
             )
         elif method == MYSQLDUMP and program_version[:2] < server_version[:2]:
-            yield _reason(
+            yield make_reason(
                 "backup_program_unfit",
                 f"{program.path} ({program.version}) is older than {state.name} ({state.version}) and may not dump"
                 " every object",
@@ -343,7 +339,7 @@ class _Checks:
                 **evidence,
             )
         if method == XTRABACKUP and self.host.source != state.server_uuid:
-            yield _reason(
+            yield make_reason(
                 "not_on_donors_host",
                 f"xtrabackup reads the data files of {state.name}, which are not on this host",
                 "Run it on that host, or import its copy here (import_from), or use the method clone.",
@@ -358,7 +354,7 @@ class _Checks:
             return
         if state.server_uuid == self.primary_uuid:
             if facts.at_work > BUSY and not self.options.source:
-                yield _reason(
+                yield make_reason(
                     "primary_busy",
                     f"{name} is the primary and is running {facts.at_work} statements",
                     "Fix a replica, or set source to the primary if you must.",
@@ -369,7 +365,7 @@ class _Checks:
             yield from self._replica(state)
         mode = state.settings.get("gtid_mode", ON)
         if mode != ON:
-            yield _reason(
+            yield make_reason(
                 "gtid_mode_off",
                 f"{name} has gtid_mode={mode}: the transactions in its backup could not be identified",
                 "Run the playbook lossless.mysql_ha.site, or enable GTIDs.",
@@ -377,14 +373,14 @@ class _Checks:
                 gtid_mode=mode,
             )
         if state.fenced:
-            yield _reason("donor_offline", f"{name} is offline (fenced)", "Choose another source.", member=name)
+            yield make_reason("donor_offline", f"{name} is offline (fenced)", "Choose another source.", member=name)
         if facts.clone.wiped_by_clone or facts.clone.running:
-            yield _reason(
+            yield make_reason(
                 "clone_incomplete", f"{name} is being cloned, or its last clone failed", "Wait, or clone it again."
             )
         if facts.clone.not_innodb:
             shown = ", ".join(facts.clone.not_innodb[:LISTED])
-            yield _reason(
+            yield make_reason(
                 "tables_not_innodb",
                 f"{name}: {len(facts.clone.not_innodb)} tables are not InnoDB, so no snapshot covers them: {shown}",
                 "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
@@ -394,7 +390,7 @@ class _Checks:
         if self.options.method == CLONE:
             yield from self._donor(name, facts.clone)
         if self.options.program == XTRABACKUP and not facts.may_reload:
-            yield _reason(
+            yield make_reason(
                 "privilege_missing",
                 f"{name}: the account lacks RELOAD, which xtrabackup needs after it has copied the data",
                 "Log in with an account of the duty xtrabackup (module mysql_account).",
@@ -414,7 +410,7 @@ class _Checks:
         elif receiver.state != ON and self.primary is not None:
             why = "its receiver is not connected"
         if why:
-            yield _reason(
+            yield make_reason(
                 "source_behind",
                 f"{name}: {why}",
                 "Fix its replication, or choose another source.",
@@ -422,7 +418,7 @@ class _Checks:
             )
         errant_gtids = errant(state, self.observation, self.primary, self.primary_uuid)
         if errant_gtids:
-            yield _reason(
+            yield make_reason(
                 "errant_transactions",
                 f"{name} has errant transactions: {errant_gtids}",
                 "Archive them (mysql_binlog_archive), then run the playbook lossless.mysql_ha.rejoin.",
@@ -431,32 +427,32 @@ class _Checks:
             )
         lacks = permanently_missing(state, self.primary) if self.primary is not None and not why else ""
         if lacks:
-            yield _reason("source_incomplete", f"{name}: {lacks}", "Choose another source.", member=name)
+            yield make_reason("source_incomplete", f"{name}: {lacks}", "Choose another source.", member=name)
 
     def _donor(self, name: str, facts: CloneFacts) -> Iterator[Reason]:
         if not facts.plugin_active:
-            yield _reason(
+            yield make_reason(
                 "clone_plugin_missing",
                 f"the clone plugin of {name} is not active",
                 "Run the server role on that host: the plugin is loaded by the configuration file.",
                 member=name,
             )
         if facts.is_donor or facts.local_running:
-            yield _reason(
+            yield make_reason(
                 "clone_in_progress",
                 f"{name} is busy with another clone, and only one can run at a time",
                 "Wait for it to finish, or choose another source.",
                 member=name,
             )
         if facts.account:
-            yield _reason(
+            yield make_reason(
                 "clone_account_unfit",
                 f"{name}: the account {facts.account}",
                 "Run the server role, which creates the account (duty backup) on every server.",
                 member=name,
             )
         if not facts.tls:
-            yield _reason(
+            yield make_reason(
                 "donor_without_tls",
                 f"{name} has no TLS on its main port, and data is only copied encrypted",
                 "Run the server role on that host, which creates the certificates.",
@@ -464,7 +460,7 @@ class _Checks:
             )
         packet = int(facts.variables.get("max_allowed_packet") or MIN_PACKET)
         if packet < MIN_PACKET:
-            yield _reason(
+            yield make_reason(
                 "max_allowed_packet_small",
                 f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
                 "Set it to at least 2M on that server, also in its configuration file.",

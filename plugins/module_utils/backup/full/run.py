@@ -15,7 +15,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ... import durable_file
 from ...clone.copy import Throttle
-from ...errors import HaError
+from ...errors import HaError, directory_error
 from ...fault_points import reach
 from ...refusal import Refusal
 from ...server import scheduled_events
@@ -110,12 +110,8 @@ def back_up(
                 finalize.remove_interrupted(repository.full)
                 return _execute(repository, connections, plan(connections, request), request, own)
     except OSError as error:
-        raise HaError(
-            "repository_unusable",
-            f"{error.filename or repository.full}: {error.strerror}",
-            evidence={"directory": repository.full, "errno": error.errno},
-            next_step="Free up disk space or repair the file system, then take the backup again.",
-        ) from error
+        next_step = "Free up disk space or repair the file system, then take the backup again."
+        raise directory_error("repository_unusable", repository.full, error, next_step) from error
     finally:
         connections.close()
 

@@ -16,7 +16,7 @@ import time
 from typing import Callable, Iterator, Optional, Sequence
 
 from ... import durable_file
-from ...errors import HaError
+from ...errors import HaError, os_error
 from ...service_log import log_plain
 from ...service_runner import argument_parser, exit_code
 from ...units import format_size
@@ -85,12 +85,8 @@ def _recording(repository: Repository, name: str, method: str) -> Iterator[durab
         finally:
             file.close()
     except OSError as error:
-        raise HaError(
-            "repository_unusable",
-            f"{path}: {error.strerror}",
-            evidence={"path": path},
-            next_step="Free up disk space, or correct the owner of that file.",
-        ) from error
+        next_step = "Free up disk space, or correct the owner of that file."
+        raise os_error("repository_unusable", path, error, next_step, path=path) from error
 
 
 def _rate_limited(log: Log) -> Log:

@@ -21,7 +21,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
-from ...errors import HaError
+from ...errors import HaError, directory_error
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_free_space, format_size
@@ -98,12 +98,8 @@ class RepositoryDownload:
         try:
             return self._download(wanted, dry_run)
         except OSError as error:
-            raise HaError(
-                "repository_unusable",
-                f"{error.filename or self._repository.directory}: {error.strerror}",
-                evidence={"directory": self._repository.directory},
-                next_step="Free up disk space or repair the file system, then run it again to resume.",
-            ) from error
+            next_step = "Free up disk space or repair the file system, then run it again to resume."
+            raise directory_error("repository_unusable", self._repository.directory, error, next_step) from error
 
     def _path(self, *parts: str) -> str:
         return os.path.join(self._repository.directory, *parts)

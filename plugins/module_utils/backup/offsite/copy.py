@@ -18,7 +18,7 @@ import time
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from ... import durable_file, fault_points
-from ...errors import HaError
+from ...errors import HaError, directory_error
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_size
@@ -92,12 +92,8 @@ class OffsiteCopy:
 
 
 def unusable(repository: Repository, error: OSError) -> HaError:
-    return HaError(
-        "repository_unusable",
-        f"{error.filename or repository.directory}: {error.strerror}",
-        evidence={"directory": repository.directory},
-        next_step="Free up disk space, or run the playbook backup to correct the permissions. The copy then resumes.",
-    )
+    next_step = "Free up disk space, or run the playbook backup to correct the permissions. The copy then resumes."
+    return directory_error("repository_unusable", repository.directory, error, next_step)
 
 
 class _Scope(NamedTuple):

@@ -16,7 +16,7 @@ import tempfile
 import threading
 from typing import Iterator, Optional, Protocol, Sequence
 
-from ...errors import HaError
+from ...errors import HaError, os_error
 from ..programs import die_with_parent, environment
 
 _NOT_FOUND = 3
@@ -168,11 +168,8 @@ class Rclone:
                 preexec_fn=die_with_parent,  # noqa: PLW1509 - one call, of a library that is loaded
             )
         except OSError as error:
-            raise HaError(
-                "rclone_missing",
-                f"{self.command[0]}: {error.strerror}",
-                next_step="Install the package rclone, or set rclone to its path in the configuration file.",
-            ) from error
+            next_step = "Install the package rclone, or set rclone to its path in the configuration file."
+            raise os_error("rclone_missing", self.command[0], error, next_step) from error
 
     def _run(self, *arguments: str, given: Sequence[str] = (), ok_codes: Sequence[int] = (0,)) -> str:
         """:param given: restrict the command to these file names."""

@@ -16,7 +16,7 @@ from typing import Iterator, Optional, Union
 
 from ... import durable_file, fault_points
 from ...binlog.events import GtidEvent
-from ...errors import HaError
+from ...errors import HaError, os_error
 from ...gtid import EMPTY, GtidSet
 from .. import file_codec, index, index_file
 from ..file_codec import PLAIN, FileCodec
@@ -387,12 +387,8 @@ def _publish(path: str, final: str) -> None:
 
 
 def unwritable(path: str, error: OSError) -> HaError:
-    return HaError(
-        "archive_unwritable",
-        f"{path}: {error.strerror or error}",
-        evidence={"path": path, "errno": error.errno},
-        next_step="Free up disk space on the backup host (never by deleting repository files), or repair the disk.",
-    )
+    next_step = "Free up disk space on the backup host (never by deleting repository files), or repair the disk."
+    return os_error("archive_unwritable", path, error, next_step, path=path, errno=error.errno)
 
 
 @contextlib.contextmanager

@@ -13,7 +13,7 @@ from typing import Callable, NamedTuple
 from ... import durable_file
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
-from ...errors import HaError
+from ...errors import HaError, os_error
 from ...server.session import Session
 from . import statements
 from .checkpoints import ExportCheckpoint
@@ -94,12 +94,8 @@ def export(
 
 
 def unwritable(path: str, error: OSError) -> HaError:
-    return HaError(
-        "restore_place_unusable",
-        f"{error.filename or path}: {error.strerror}",
-        evidence={"path": path, "errno": error.errno},
-        next_step="Free disk space there or choose another directory, then export again.",
-    )
+    next_step = "Free disk space there or choose another directory, then export again."
+    return os_error("restore_place_unusable", error.filename or path, error, next_step, path=path, errno=error.errno)
 
 
 def head_of(snapshot: TableSnapshot, create: str) -> str:
