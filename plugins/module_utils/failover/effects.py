@@ -554,7 +554,7 @@ class LiveEffects:
                 meanwhile=functools.partial(read_only_deadlock.resolve, connect, within=self._deadline),
             )
         except StatementFailed as error:
-            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, budgets.INTERRUPTED):
+            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, ER.QUERY_INTERRUPTED):
                 raise
             raise self._not_blocked(name, budget, error) from error
 
@@ -575,7 +575,7 @@ class LiveEffects:
                 self._commit_block, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
             )
         except StatementFailed as error:
-            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, budgets.INTERRUPTED):
+            if error.errno not in (ER.LOCK_WAIT_TIMEOUT, ER.QUERY_INTERRUPTED):
                 raise
             raise self._not_blocked(name, budget, error) from error
         return True

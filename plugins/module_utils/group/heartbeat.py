@@ -6,7 +6,8 @@ The rows replicate, so they also give each member's lag, and the write outage of
 
 from __future__ import annotations
 
-from ..server.schema import MISSING_TABLE_ERRORS, SCHEMA
+from ..mysql_errors import ER
+from ..server.schema import SCHEMA
 from ..server.session import Session, StatementFailed
 from .state import Heartbeat
 
@@ -38,7 +39,7 @@ def read(session: Session, *, within: float) -> tuple[Heartbeat, ...]:
     try:
         rows = session.query(_READ, within=within)
     except StatementFailed as error:
-        if error.errno in MISSING_TABLE_ERRORS:
+        if error.errno in ER.TABLE_MISSING:
             return ()
         raise
     return tuple(

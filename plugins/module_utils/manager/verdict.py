@@ -268,10 +268,6 @@ def _newer(row: TermRow, than: Optional[TermRow]) -> bool:
     return than is None or (row.term, row.revision) > (than.term, than.revision)
 
 
-_SHUTTING_DOWN = ER.SERVER_SHUTDOWN
-"""ER_SERVER_SHUTDOWN, which a server that is shutting down returns on an open connection."""
-
-
 def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[float]) -> MemberState:
     """Update a member's state with a poll result.
 
@@ -279,7 +275,7 @@ def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[f
     """
     late = began is not None
     if isinstance(answer, PollFailure):
-        closes = answer.errno == _SHUTTING_DOWN
+        closes = answer.errno == ER.SERVER_SHUTDOWN
         if was is None:
             return MemberState(answer, silent_from=answer.asked_at, misses=1, closes=closes)
         going_on = was.misses and not late
@@ -537,7 +533,7 @@ def _judge_unreachable(
     def verdict(what: str, *reasons: str, **more: Any) -> Verdict:
         return Verdict(what, (finding, *reasons), evidence=evidence, **more)
 
-    if silence.errno == _SHUTTING_DOWN:
+    if silence.errno == ER.SERVER_SHUTDOWN:
         return verdict(UNKNOWN, silence.message, poll_again=timing.fallen)
     if silence.alive:
         return Verdict(

@@ -17,6 +17,7 @@ from ..clone.facts import read_clone_facts
 from ..errors import HaError
 from ..group import metadata
 from ..group.state import RECOVERY_PREFIX
+from ..mysql_errors import ER
 from ..restore.instance import RestoredCopy
 from ..server import accounts, event_states, scheduled_events, schema
 from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed
@@ -76,7 +77,7 @@ def _term(session: Session) -> Optional[TermRow]:
     try:
         row = session.one(schema.SELECT_TERM, within=_WITHIN)
     except StatementFailed as error:
-        if error.errno not in schema.MISSING_TABLE_ERRORS:
+        if error.errno not in ER.TABLE_MISSING:
             raise
         return None
     return schema.term_from_row(row) if row else None

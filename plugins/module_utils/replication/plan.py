@@ -54,17 +54,6 @@ from .steps import Step
 LAG_ALLOWED = 100
 """Replication lag in transactions. A semi-sync replica that lacks more would delay commits while it catches up."""
 
-LOGIN_REFUSED = frozenset(
-    {
-        ER.DBACCESS_DENIED,
-        ER.ACCESS_DENIED,
-        ER.HOST_NOT_PRIVILEGED,
-        ER.NOT_SUPPORTED_AUTH_MODE,
-        ER.SSL_CONNECTION,
-        ER.ACCOUNT_HAS_BEEN_LOCKED,
-    }
-)
-
 
 @dataclasses.dataclass(frozen=True)
 class Settled:
@@ -381,7 +370,7 @@ class Planner:
             return f"it gives up after {seen.retry_count} attempts"
         if abs(seen.heartbeat_period - self.desired.heartbeat_period) > 0.001:
             return f"it requests heartbeats every {seen.heartbeat_period:g} s"
-        if seen.state != ON and seen.error_number in LOGIN_REFUSED:
+        if seen.state != ON and seen.error_number in ER.RECEIVER_LOGIN_REFUSED:
             return f"its login is refused ({seen.error_number})"
         return ""
 

@@ -16,10 +16,10 @@ from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from ..server import replica_threads
 from ..server.executed import executed, wait_executed
 from ..server.session import Session
-from ..server.xa import UNKNOWN_XID
 from ..sql_text import identifier
 from . import clients
 from .relay_logs import INDEX, NAME, RelayLogs
@@ -169,11 +169,11 @@ def _raise_errors(session: Session, within: float) -> None:
         for row in session.query(_ERRORS.format(table), within=within):
             named = _GTID_IN_MESSAGE.search(str(row["message"]))
             gtid = named[1] if named else ""
-            if int(row["number"]) == UNKNOWN_XID:
+            if int(row["number"]) == ER.XAER_NOTA:
                 raise HaError(
                     "xa_prepare_missing",
                     f"cannot apply transaction {gtid or 'unknown'}: it ends an XA transaction that the backup lacks",
-                    evidence={"gtid": gtid, "errno": UNKNOWN_XID},
+                    evidence={"gtid": gtid, "errno": ER.XAER_NOTA},
                     next_step=f"{OTHER_BACKUP}.",
                 )
             raise HaError(

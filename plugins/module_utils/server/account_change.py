@@ -164,7 +164,7 @@ def _acknowledged(session: Session, local: Login, within: float) -> bool:
     try:
         row = session.one(schema.SELECT_OWN_TERM, within=within)
     except StatementFailed as error:
-        if error.errno in schema.MISSING_TABLE_ERRORS:
+        if error.errno in ER.TABLE_MISSING:
             return True
         raise
     if not row:

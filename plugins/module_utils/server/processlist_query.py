@@ -14,8 +14,6 @@ from ..mysql_errors import ER
 from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 
-CANNOT_CONVERT = ER.CANNOT_CONVERT_STRING
-
 
 def query(session: Session, sql: str, fallback: str, values: Sequence[Any] = (), *, within: float) -> list[Row]:
     """Run ``sql``. On a conversion error run ``fallback``, its closest equivalent in ``performance_schema``."""
@@ -23,6 +21,6 @@ def query(session: Session, sql: str, fallback: str, values: Sequence[Any] = (),
     try:
         return session.query(sql, values, within=within)
     except StatementFailed as error:
-        if error.errno != CANNOT_CONVERT:
+        if error.errno != ER.CANNOT_CONVERT_STRING:
             raise
     return session.query(fallback, values, within=deadline.left)

@@ -10,6 +10,7 @@ import time
 from typing import Any, Mapping
 
 from ..gtid import GtidSet
+from ..mysql_errors import ER
 from . import dialect, host_report, out_of_band_heartbeat, receiver_checkpoint, schema, settings, witness
 from .deadline import Deadline
 from .session import Row, Session, Statement, StatementFailed
@@ -144,7 +145,7 @@ def _read_all(session: Session, deadline: Deadline) -> list[list[Row]]:
     try:
         return session.batch(statements, within=deadline.left)
     except StatementFailed as error:
-        if len(error.completed) in (3, 4) and error.errno in schema.MISSING_TABLE_ERRORS:
+        if len(error.completed) in (3, 4) and error.errno in ER.TABLE_MISSING:
             return [*error.completed[:3], [], [], []]
         if len(error.completed) == 5 and error.errno in out_of_band_heartbeat.REFUSED:
             return [*error.completed, []]

@@ -238,7 +238,6 @@ _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids
         archive = VALUES(archive), detail = VALUES(detail)"""
 
 _SELECT_REJOIN_STATES = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER BY term"
-MISSING_TABLE_ERRORS = ER.TABLE_MISSING
 
 
 def query_if_exists(session: Session, sql: str, *, within: float) -> Optional[list[Row]]:
@@ -246,7 +245,7 @@ def query_if_exists(session: Session, sql: str, *, within: float) -> Optional[li
     try:
         return session.query(sql, within=within)
     except StatementFailed as error:
-        if error.errno in MISSING_TABLE_ERRORS:
+        if error.errno in ER.TABLE_MISSING:
             return None
         raise
 

@@ -304,12 +304,8 @@ class Session:
         except (pymysql.err.MySQLError, OSError, RuntimeError) as error:
             kind, text = _kind_of(error), _text(error)
             number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
-            if (
-                number in (ER.ACCESS_DENIED, ER.ACCESS_DENIED_NO_PASSWORD)
-                and login.unix_socket
-                and login.user == "root"
-                and not login.password
-            ):
+            is_local_root = login.unix_socket and login.user == "root" and not login.password
+            if is_local_root and number in (ER.ACCESS_DENIED, ER.ACCESS_DENIED_NO_PASSWORD):
                 local_login = dataclasses.replace(login, user=LOCAL_USER)
                 # If this login fails too, report root's error: that is the one an operator can fix.
                 with suppress(ConnectFailed):

@@ -22,11 +22,6 @@ from ..mysql_errors import ER
 from .pool import in_background
 from .session import Session, StatementFailed
 
-INTERRUPTED = ER.QUERY_INTERRUPTED
-"""MySQL's error number for a killed statement."""
-
-NO_SUCH_THREAD = ER.NO_SUCH_THREAD
-
 AGAIN_EVERY = 0.05
 """Interval in seconds between kills. The first kill may arrive before the statement, and have no effect."""
 
@@ -67,7 +62,7 @@ class _Watchdog:
                 self._killer.execute(f"KILL QUERY {int(self._target)}", within=self._within)
                 self.answered = True
             except StatementFailed as error:
-                self.answered = error.errno == NO_SUCH_THREAD
+                self.answered = error.errno == ER.NO_SUCH_THREAD
                 return False
         return True
 
@@ -94,7 +89,7 @@ def execute(
         sent, because the time limit cannot be enforced without it.
     :param meanwhile: runs in the background, with an event that marks the end. Its failure is ignored.
     :raises ConnectFailed: from ``connect``; the statement was not sent.
-    :raises StatementFailed: like ``Session.query``, with ``errno`` ``INTERRUPTED`` if the time limit expired. A
+    :raises StatementFailed: like ``Session.query``, with ``errno`` 1317 if the time limit expired. A
         statement that completes just as the limit expires counts as successful.
     """
     killer = connect()
@@ -123,7 +118,7 @@ def _clear_pending_kill(session: Session, answered: bool, within: float) -> None
     try:
         session.execute("DO 0", within=within)
     except StatementFailed as error:
-        if error.errno != INTERRUPTED:
+        if error.errno != ER.QUERY_INTERRUPTED:
             session.close()
 
 

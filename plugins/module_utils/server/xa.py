@@ -16,7 +16,6 @@ from . import client_sessions, processlist_query
 from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 
-UNKNOWN_XID = ER.XAER_NOTA
 _ROLLED_BACK = ER.XA_RBROLLBACK
 """The response to ending a transaction that had changed nothing."""
 _ACCESS_DENIED = (ER.SPECIFIC_ACCESS_DENIED, ER.XAER_RMERR)
@@ -89,5 +88,5 @@ def roll_back(session: Session, xid: str, *, within: float) -> None:
     try:
         session.execute(f"XA ROLLBACK {xid}", within=within)
     except StatementFailed as error:
-        if error.errno not in (UNKNOWN_XID, _ROLLED_BACK):
+        if error.errno not in (ER.XAER_NOTA, _ROLLED_BACK):
             raise

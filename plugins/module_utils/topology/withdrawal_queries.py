@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import functools
 
+from ..mysql_errors import ER
 from ..server import schema
 from ..server.session import Session, StatementFailed
 from ..server.state import GIVEN_UP, WITHDRAWN, Observation
@@ -25,7 +26,7 @@ def read_withdrawals(session: Session, *, within: float) -> tuple[Withdrawal, ..
     try:
         rows = session.query(_SELECT, within=within)
     except StatementFailed as error:
-        if error.errno in schema.MISSING_TABLE_ERRORS:
+        if error.errno in ER.TABLE_MISSING:
             return ()
         raise
     found = []

@@ -10,6 +10,7 @@ from typing import Any, Optional
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.mysql_errors import ER
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import statement_timeout as budgets
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, StatementFailed
 
@@ -58,7 +59,7 @@ class ExecutingSession:
             server.log.append(sql)
             if server.mark:
                 server.mark = False
-                raise StatementFailed("sql_error", "interrupted", errno=budgets.INTERRUPTED)
+                raise StatementFailed("sql_error", "interrupted", errno=ER.QUERY_INTERRUPTED)
             if sql == BLOCK:
                 server.running = sql
                 limit = time.monotonic() + within
@@ -68,7 +69,7 @@ class ExecutingSession:
         if self.late and sql == BLOCK:
             self.late()
         if killed:
-            raise StatementFailed("sql_error", "interrupted", errno=budgets.INTERRUPTED)
+            raise StatementFailed("sql_error", "interrupted", errno=ER.QUERY_INTERRUPTED)
         if sql == BLOCK and not self.ends.is_set():
             self.close()
             raise StatementFailed("deadline_exceeded", "no answer")
@@ -139,7 +140,7 @@ def test_statement_over_limit_is_interrupted_and_connection_stays_usable(
     server, session, killer = fakes
     began = time.monotonic()
     error = block(session, killer, within=5)
-    assert isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED
+    assert isinstance(error, StatementFailed) and error.errno == ER.QUERY_INTERRUPTED
     assert time.monotonic() - began < 2
     assert session.usable and kills(server) == [f"KILL QUERY {THREAD}"]
     session.execute("SET GLOBAL super_read_only = OFF", within=1)
@@ -160,7 +161,7 @@ def test_kill_that_precedes_the_statement_is_repeated(
 
     session.execute = late  # type: ignore[method-assign]
     error = block(session, killer, budget=0.01, within=5)
-    assert isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED
+    assert isinstance(error, StatementFailed) and error.errno == ER.QUERY_INTERRUPTED
     first = server.log.index(BLOCK)
     assert kills(server) == [f"KILL QUERY {THREAD}"] * len(kills(server))
     assert first >= 1 and len(kills(server)) > first, "no kill followed the statement"
@@ -196,7 +197,7 @@ def test_no_kill_is_sent_once_the_end_is_known(fakes: tuple[Server, ExecutingSes
         session.late = lambda: time.sleep(0.002)
         error = block(session, killer, budget=0.002)
         # On a busy machine the kill may even come before the statement.
-        assert error is None or (isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED)
+        assert error is None or (isinstance(error, StatementFailed) and error.errno == ER.QUERY_INTERRUPTED)
         session.execute("the next statement", within=1)
         assert server.log[-1] == "the next statement" and not server.mark
         assert (server.log[-2] == "DO 0") == bool(kills(server))
@@ -226,7 +227,7 @@ def test_unanswered_kill_closes_the_connection(fakes: tuple[Server, ExecutingSes
 
 def test_kill_of_a_missing_thread_does_not_close_the_connection(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
     server, session, killer = fakes
-    killer.answers = [StatementFailed("sql_error", "no such thread", errno=budgets.NO_SUCH_THREAD)]
+    killer.answers = [StatementFailed("sql_error", "no such thread", errno=ER.NO_SUCH_THREAD)]
     session.ends.set()
     session.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
     assert block(session, killer, budget=0.2) is None

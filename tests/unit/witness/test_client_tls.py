@@ -16,8 +16,12 @@ from .test_service import Running
 
 CLIENT = """import sys, pymysql
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, Login, Session
+# PyMySQL 1.0.2 can send 250 bytes of attributes. A failover on a host with the longest name has this program name.
+program, login = "x" * 127, Login("control", input(), ca=sys.argv[2])
 try:
-    Session.connect("w", "127.0.0.1", int(sys.argv[1]), Login("control", input(), ca=sys.argv[2]), within=30)
+    session = Session.connect("w", "127.0.0.1", int(sys.argv[1]), login, within=30, program=program)
+    attributes = {**session._connection._connect_attrs, "_pid": "4194304"}
+    assert sum(len(name + value) + 2 for name, value in attributes.items()) <= 250
     print("connected", pymysql.__file__)
 except ConnectFailed as error:
     print(error.kind, pymysql.__file__)

@@ -207,7 +207,7 @@ class Connection(abc.ABC):
         try:
             return self._session.one(schema.SELECT_TERM, within=WITHIN)
         except StatementFailed as error:
-            if error.errno not in (schema.MISSING_TABLE_ERRORS | {_DENIED}):
+            if error.errno not in (ER.TABLE_MISSING | {_DENIED}):
                 raise
             return {}
 

@@ -23,7 +23,7 @@ import time
 from typing import Callable
 
 from ...errors import HaError
-from ...server.processlist_query import CANNOT_CONVERT
+from ...mysql_errors import ER
 from ...server.session import Row, Session, StatementFailed
 from .window import SECOND, Activity, Transaction
 
@@ -104,7 +104,7 @@ def _query_innodb_trx(primary: Session, within: float, sleep: Callable[[float], 
         try:
             return primary.query(_TRANSACTIONS, within=within)
         except StatementFailed as error:
-            if error.errno != CANNOT_CONVERT:
+            if error.errno != ER.CANNOT_CONVERT_STRING:
                 raise
         sleep(_PAUSE)
     raise _unknown(

@@ -70,7 +70,7 @@ class PrimaryConnection:
         try:
             own = self.session.one(schema.SELECT_OWN_TERM, within=self.within)
         except StatementFailed as error:
-            if error.errno not in schema.MISSING_TABLE_ERRORS:
+            if error.errno not in ER.TABLE_MISSING:
                 raise
             own = {}
         if not own or read_only:
