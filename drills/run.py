@@ -29,6 +29,7 @@ from drills.steps import (
     HAPROXY,
     NEW,
     PRIMARY,
+    WRITE_PORT,
     Acknowledged,
     Act,
     AllBackendsUp,
@@ -140,7 +141,8 @@ class Run:
         timeouts = LONG_TIMEOUT if any(isinstance(step, (Large, Exited)) for step in self._plan.steps) else {}
         load = {**LOAD, **timeouts}
         reach = self._cluster.access
-        endpoint = reach.haproxy_writer if HAPROXY in self._plan.scenario.requires else None
+        # The VIP bypasses the write port.
+        endpoint = reach.haproxy_writer if {HAPROXY, WRITE_PORT} & set(self._plan.scenario.requires) else None
         writer = Writer(reach, self._directory, prefix=("nice", "-n", "-5", *prefix), load=load, endpoint=endpoint)
         self._large = LargeTransactions(self._cluster.access, self._directory, prefix, self._megabytes)
         self._writer = writer
