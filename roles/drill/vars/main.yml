@@ -46,23 +46,11 @@ __drill_kind: >-
      else drill_endpoint if drill_endpoint != 'auto'
      else 'vip' if __drill_vips and (drill_port | int > 0 or not __drill_haproxy_hosts)
      else 'haproxy' if __drill_haproxy_hosts else 'write_ports' }}
-# In the order in which the writer tries them. An application uses the HAProxy on its own host, if there is one. On an
-# application host HAProxy listens on loopback only, unless haproxy_listen_addresses says otherwise (roles/haproxy).
+# In the order in which the writer tries them.
 __drill_endpoints: >-
   {% set found, port = [], drill_port | int -%}
   {% if __drill_kind == 'haproxy' -%}
-  {% set local = drill_app_host in __drill_haproxy_hosts -%}
-  {% set applications = query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) -%}
-  {% for host in ([drill_app_host] if local else __drill_haproxy_hosts) -%}
-  {% set own = '127.0.0.1' if local else lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=host) -%}
-  {% set listens = lookup('lossless.mysql_ha.value', 'haproxy_listen_addresses', host=host)
-       if hostvars[host].haproxy_listen_addresses | default([]) else [own] if local or host not in applications else [] -%}
-  {% for address in (listens if local else listens | reject('match', '127[.]|::1$|localhost$') | list)[:1] -%}
-  {% set _ = found.append({'address': own if address in ['*', '0.0.0.0', '::'] else address,
-       'port': port or hostvars[host].haproxy_writer_port | default(0) | int
-               or lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_writer_port', host=host)}) -%}
-  {% endfor -%}
-  {% endfor -%}
+  {% set found = lookup('lossless.mysql_ha.derived', 'haproxy_endpoints') -%}
   {% elif __drill_kind == 'write_ports' -%}
   {% for server in __drill_write_ports -%}
   {% set _ = found.append({'address': server.address, 'port': port or server.write_port}) -%}

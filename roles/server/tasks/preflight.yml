@@ -86,17 +86,7 @@
       depends on it, or a variable of this role sets it. Remove it from server_settings.
     quiet: true
   vars:
-    __server_forbidden_settings: >-
-      {%- set found = [] -%}
-      {%- for name in server_settings -%}
-      {%- set plain = name | lower | replace('-', '_') -%}
-      {%- set bare = plain | regex_replace(__server_setting_prefixes, '') -%}
-      {%- if plain in __server_protected_settings or bare in __server_protected_settings
-             or bare is match('(admin_|clone_)?(ssl|tls)_') -%}
-      {%- set _ = found.append(name) -%}
-      {%- endif -%}
-      {%- endfor -%}
-      {{ found }}
+    __server_forbidden_settings: "{{ lookup('lossless.mysql_ha.derived', 'protected_settings') }}"
 
 - name: Preflight | Check that a custom certificate comes with its key and CA
   ansible.builtin.assert:

@@ -57,12 +57,4 @@
     loop_var: __server_turn
   when: not ansible_check_mode
   vars:
-    __server_restart_order: >-
-      {%- set first = [] -%}{%- set last = [] -%}
-      {%- for host in ansible_play_hosts if hostvars[host].__server_status is defined -%}
-      {%- set its = hostvars[host].__server_status -%}
-      {%- if its.answers and its.restart and (not its.serving or server_restart_primary | bool) -%}
-      {%- set _ = (last if its.role == 'primary' else first).append(host) -%}
-      {%- endif -%}
-      {%- endfor -%}
-      {{ first + last }}
+    __server_restart_order: "{{ lookup('lossless.mysql_ha.derived', 'restart_order') }}"

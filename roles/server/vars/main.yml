@@ -115,39 +115,14 @@ __server_apt_repositories:
     - {name: percona-telemetry, uri: "{{ server_percona_telemetry_apt_uri }}", suite: "{{ server_percona_apt_suite }}",
        component: main, key: "{{ server_percona_key }}"}
 
-# Maps host to server_id. Derived from the IPv4 address, so that it is stable when the inventory changes.
-__server_ids: >-
-  {%- set found = {} -%}
-  {%- for host in __server_host_names + query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true) -%}
-  {%- set address = lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=host) -%}
-  {%- set derived = namespace(value=0) -%}
-  {%- if address is match('^[0-9]+[.][0-9]+[.][0-9]+[.][0-9]+$') -%}
-  {%- for part in address.split('.') -%}{%- set derived.value = derived.value * 256 + (part | int) -%}{%- endfor -%}
-  {%- endif -%}
-  {%- set given = lookup('lossless.mysql_ha.value', 'mysql_ha_server_id', host=host) -%}
-  {%- set _ = found.update({host: given or derived.value}) -%}
-  {%- endfor -%}
-  {{ found }}
+__server_ids: "{{ lookup('lossless.mysql_ha.derived', 'server_ids') }}"
 
 __server_tls_ca_name: >-
   {{ ('MySQL CA of ' ~ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster'))
      | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}
-# TLS passes through HAProxy, so clients verify the server's certificate against the HAProxy host's name or address.
-# A sidecar listens on loopback, which every certificate has. Only the inventory is read: facts would vary with --limit.
-__server_tls_haproxy_names: >-
-  {%- set found = [] -%}
-  {%- set sidecars = query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) -%}
-  {%- for host in query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) -%}
-  {%- set listens = lookup('lossless.mysql_ha.value', 'haproxy_listen_addresses', host=host)
-        if 'haproxy_listen_addresses' in hostvars[host] else [] -%}
-  {%- set _ = found.extend(lookup('lossless.mysql_ha.value', 'mysql_ha_tls_names', host=host)) -%}
-  {%- if listens or host not in sidecars -%}
-  {%- set _ = found.extend([host, lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=host)] + listens) -%}
-  {%- endif -%}
-  {%- endfor -%}
-  {{ found | map('trim', '[]') | reject('in', ['0.0.0.0', '::']) | list }}
 __server_tls_given_names: >-
-  {{ query('lossless.mysql_ha.value', 'server_tls_names', 'server_tls_virtual_addresses') | flatten + __server_tls_haproxy_names }}
+  {{ query('lossless.mysql_ha.value', 'server_tls_names', 'server_tls_virtual_addresses') | flatten
+     + lookup('lossless.mysql_ha.derived', 'haproxy_names') }}
 __server_tls_all_names: >-
   {{ ([inventory_hostname, ansible_facts.hostname, ansible_facts.fqdn, server_address, server_admin_address,
        'localhost', '127.0.0.1', '::1'] + (__server_tls_given_names | map('regex_replace', '/[0-9]+$', '')))
@@ -167,27 +142,7 @@ __server_tls_san: >-
   {%- endfor -%}
   {{ found | join(',') }}
 
-__server_accounts: >-
-  {%- set found = [
-    {'user': server_admin_user, 'duty': 'admin'},
-    {'user': server_manager_user, 'duty': 'manager'},
-    {'user': server_monitor_user, 'duty': 'monitor'},
-    {'user': server_reconcile_user, 'duty': 'reconcile'},
-    {'user': server_keeper_user, 'duty': 'keeper'},
-    {'user': server_clone_user, 'duty': 'clone'},
-  ] + ([{'user': server_stream_user, 'duty': 'stream'}] if server_stream_password else [])
-    + ([{'user': server_backup_user, 'duty': 'backup'}] if server_backup_password else []) -%}
-  {%- for number in __server_ids.values() -%}
-  {%- set _ = found.append({'user': server_replication_user_prefix ~ number, 'duty': 'replication'}) -%}
-  {%- endfor -%}
-  {%- if server_innodb_cluster | bool -%}
-  {%- set _ = found.append({'user': server_group_user, 'duty': 'group'}) -%}
-  {%- set _ = found.extend([{'user': server_router_user, 'duty': 'router'}] if server_router_password else []) -%}
-  {%- for number in __server_ids.values() -%}
-  {%- set _ = found.append({'user': 'mysql_innodb_cluster_' ~ number, 'duty': 'recovery'}) -%}
-  {%- endfor -%}
-  {%- endif -%}
-  {{ found }}
+__server_accounts: "{{ lookup('lossless.mysql_ha.derived', 'server_accounts') }}"
 # Removed members and changed addresses leave accounts behind, which must not keep an old password.
 __server_numbered_accounts:
   - {user: "{{ server_replication_user_prefix }}", duty: replication, numbered: true}
@@ -206,115 +161,6 @@ __server_passwords:
   group: "{{ server_group_password }}"
   router: "{{ server_router_password }}"
 
-# Options that server_settings must not contain, because a guarantee depends on them or a role variable sets them. A
-# unit test compares the list with plugins/module_utils/server/settings.py and with the template.
-__server_protected_settings:
-  - admin_address
-  - admin_port
-  - admin_ssl_ca
-  - admin_ssl_cert
-  - admin_ssl_key
-  - bind_address
-  - binlog_checksum
-  - binlog_do_db
-  - binlog_expire_logs_seconds
-  - binlog_format
-  - binlog_ignore_db
-  - binlog_row_image
-  - binlog_row_metadata
-  - clone
-  - clone_ssl_ca
-  - clone_ssl_cert
-  - clone_ssl_key
-  - create_admin_listener_thread
-  - datadir
-  - early_plugin_load
-  - enforce_gtid_consistency
-  - gtid_mode
-  - init_file
-  - initialize
-  - initialize_insecure
-  - innodb_buffer_pool_size
-  - innodb_doublewrite
-  - innodb_flush_log_at_trx_commit
-  - innodb_force_recovery
-  - innodb_log_file_size
-  - innodb_read_only
-  - innodb_redo_log_capacity
-  - log_bin
-  - log_bin_index
-  - log_replica_updates
-  - log_slave_updates
-  - master_info_repository
-  - max_connections
-  - mysqlx
-  - offline_mode
-  - plugin_load
-  - plugin_load_add
-  - port
-  - read_only
-  - relay_log
-  - relay_log_index
-  - relay_log_info_repository
-  - relay_log_purge
-  - relay_log_recovery
-  - replica_net_timeout
-  - replica_parallel_type
-  - replica_parallel_workers
-  - replica_preserve_commit_order
-  - replica_skip_errors
-  - replicate_do_db
-  - replicate_do_table
-  - replicate_ignore_db
-  - replicate_ignore_table
-  - replicate_rewrite_db
-  - replicate_same_server_id
-  - replicate_wild_do_table
-  - replicate_wild_ignore_table
-  - report_host
-  - report_port
-  - require_secure_transport
-  - rpl_semi_sync_master
-  - rpl_semi_sync_master_enabled
-  - rpl_semi_sync_master_timeout
-  - rpl_semi_sync_master_wait_for_slave_count
-  - rpl_semi_sync_master_wait_no_slave
-  - rpl_semi_sync_master_wait_point
-  - rpl_semi_sync_replica
-  - rpl_semi_sync_replica_enabled
-  - rpl_semi_sync_slave
-  - rpl_semi_sync_slave_enabled
-  - rpl_semi_sync_source
-  - rpl_semi_sync_source_enabled
-  - rpl_semi_sync_source_timeout
-  - rpl_semi_sync_source_wait_for_replica_count
-  - rpl_semi_sync_source_wait_no_replica
-  - rpl_semi_sync_source_wait_point
-  - rpl_stop_replica_timeout
-  - rpl_stop_slave_timeout
-  - server_id
-  - grant_tables
-  - name_resolve
-  - networking
-  - replica_start
-  - slave_net_timeout
-  - slave_parallel_type
-  - slave_parallel_workers
-  - slave_preserve_commit_order
-  - slave_skip_errors
-  - slave_start
-  - socket
-  - ssl
-  - ssl_ca
-  - ssl_cert
-  - ssl_key
-  - super_read_only
-  - symbolic_links
-  - sync_binlog
-  - sync_relay_log
-  - user
-# Prefixes that mysqld strips or inverts: skip_log_bin is log_bin too.
-__server_setting_prefixes: "^((loose|skip|enable|disable|maximum)_)+"
 __server_restart_refused: >-
   {{ inventory_hostname }} needs a restart for {{ ((__server_status.pending.keys() | list) +
   __server_status.missing_plugins) | join(', ') }}, but was not restarted because it takes application writes ({{

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import importlib
+import inspect
 import json
 import re
 from collections.abc import Iterator, Mapping
@@ -19,6 +20,7 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
+from ansible_collections.lossless.mysql_ha.plugins.lookup import derived
 
 CHECKOUT = Path(__file__).resolve().parents[3]
 ROLES = ("server", "replication", "vip", "manager", "consistency", "backup", "drill", "haproxy", "witness")
@@ -101,6 +103,11 @@ SECRETS = {
 }
 _LOADER = DataLoader()
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
+_DERIVED = {
+    name: set(_IDENTIFIER.findall(inspect.getsource(method)))
+    for name, method in vars(derived.LookupModule).items()
+    if inspect.isfunction(method) and name != "run"
+}
 _NO_MODULE = ("name", "vars", "block", "rescue", "always", "tasks", "pre_tasks", "roles", "module_defaults")
 # Conditions on the task's own result, and messages.
 _NOT_RENDERED = ("changed_when", "failed_when", "until", "register", "fail_msg", "success_msg", "msg")
@@ -189,6 +196,7 @@ def dependencies(place: str, sink: Sink) -> set[str]:
         if name not in seen:
             seen.add(name)
             pending |= identifiers(sink.own.get(name)) | identifiers(definitions(place).get(name))
+            pending |= _DERIVED.get(name, set())
     return seen
 
 

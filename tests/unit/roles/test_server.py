@@ -16,7 +16,7 @@ from ansible.plugins.test.core import TestModule as CoreTests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local, settings
 
-from .rendering import render_sink, sinks, variable
+from .rendering import evaluated, render_sink, sinks, tasks, variable
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "server"
 VERSIONS = ("8.0.26", "8.0.36", "8.4.0", "9.7.4")
@@ -240,26 +240,9 @@ def test_non_local_admin_address_is_refused(address: str, resolves_to: str, acce
 # --- protected settings ----------------------------------------------------------------------------------------------
 
 
-def forbidden(given: dict[str, Any]) -> str:
-    tasks = yaml.safe_load((ROLE / "tasks" / "preflight.yml").read_text())
-    expression = next(t for t in tasks if "Refuse protected options" in t["name"])["vars"][
-        "__server_forbidden_settings"
-    ]
-    values = variables()
-    return (
-        environment()
-        .from_string(expression)
-        .render(
-            server_settings=given,
-            __server_protected_settings=values["__server_protected_settings"],
-            __server_setting_prefixes=values["__server_setting_prefixes"],
-        )
-        .strip()
-    )
-
-
-def bare(name: str) -> str:
-    return re.sub(str(variables()["__server_setting_prefixes"]), "", name)
+def forbidden(given: dict[str, Any]) -> list[str]:
+    task = tasks("server", "preflight")["Preflight | Refuse protected options in server_settings"]
+    return evaluated("server", task["vars"]["__server_forbidden_settings"], {"server_settings": given})
 
 
 ONLY_A_DEFAULT = {
@@ -311,7 +294,7 @@ def test_other_spellings_of_protected_settings_are_refused(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["long_query_time", "innodb_io_capacity", "event_scheduler", "sql_mode"])
 def test_other_settings_are_allowed(name: str) -> None:
-    assert forbidden({name: 1}) == "[]"
+    assert forbidden({name: 1}) == []
 
 
 # --- the unit, the names, the accounts -------------------------------------------------------------------------------
@@ -409,23 +392,16 @@ def test_certificate_names_the_vip_for_clients() -> None:
 
 @pytest.mark.parametrize("backups", ["", "set"])
 def test_every_server_has_an_account_for_every_duty_and_replica(backups: str) -> None:
-    duties = ("admin", "manager", "monitor", "reconcile", "keeper", "clone")
-    prefix = {f"server_{d}_user": f"lossless_{d}" for d in duties}
-    found = yaml.safe_load(
-        environment()
-        .from_string(variables()["__server_accounts"])
-        .render(
-            __server_ids={"a": 1, "b": 2},
-            server_replication_user_prefix="lossless_repl_",
-            server_stream_user="lossless_stream",
-            server_stream_password=backups,
-            server_backup_user="lossless_backup",
-            server_backup_password=backups,
-            server_innodb_cluster=bool(backups),
-            server_group_user="group",
-            server_router_password="",
-            **prefix,
-        )
+    found = variable(
+        "server",
+        "__server_accounts",
+        server_hosts=["a", "b"],
+        hostvars=defaultdict(dict, a={"mysql_ha_server_id": 1}, b={"mysql_ha_server_id": 2}),
+        server_stream_password=backups,
+        server_backup_password=backups,
+        server_innodb_cluster=bool(backups),
+        server_group_user="group",
+        server_router_password="",
     )
     assert [f"{each['user']}:{each['duty']}" for each in found] == [
         "lossless_admin:admin",
@@ -442,25 +418,17 @@ def test_every_server_has_an_account_for_every_duty_and_replica(backups: str) ->
 
 
 def restart_order(**states: dict[str, Any]) -> list[str]:
-    tasks = yaml.safe_load((ROLE / "tasks" / "service.yml").read_text())
-    expression = next(t for t in tasks if "Restart the servers that need it" in t["name"])["vars"][
-        "__server_restart_order"
-    ]
+    task = tasks("server", "service")["Service | Restart the servers that need it"]
     hostvars = {name: {"__server_status": dict({"answers": True, "restart": True}, **s)} for name, s in states.items()}
-    found = (
-        environment()
-        .from_string(expression)
-        .render(ansible_play_hosts=list(states), hostvars=hostvars, server_restart_primary=False)
-    )
-    return list(yaml.safe_load(found))
+    return evaluated("server", task["vars"]["__server_restart_order"], {"hostvars": defaultdict(dict, hostvars)})
 
 
 def test_replicas_restart_before_the_primary_and_a_serving_primary_never() -> None:
     idle = {"role": "primary", "serving": False}
     replica = {"role": "replica", "serving": False}
-    assert restart_order(a=idle, b=replica, c=replica) == ["b", "c", "a"]
-    assert restart_order(a={"role": "primary", "serving": True}, b=replica) == ["b"]
-    assert restart_order(a=dict(replica, restart=False), b=dict(replica, answers=False)) == []
+    assert restart_order(db1=idle, db2=replica, db3=replica) == ["db2", "db3", "db1"]
+    assert restart_order(db1={"role": "primary", "serving": True}, db2=replica) == ["db2"]
+    assert restart_order(db1=dict(replica, restart=False), db2=dict(replica, answers=False)) == []
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,123 @@
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Lookup for the decisions that roles derive from the inventory."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+name: derived
+author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
+version_added: 0.2.0
+short_description: Return a value that a role derives from its variables
+description: Internal to the roles C(server) and C(drill).
+options:
+  _terms: {description: The name of the value., type: list, elements: str, required: true}
+"""
+
+EXAMPLES = r"""
+order: "{{ lookup('lossless.mysql_ha.derived', 'restart_order') }}"
+"""
+
+RETURN = r"""
+_raw: {description: The value., type: list, elements: raw}
+"""
+
+import functools
+import re
+from typing import Any
+
+from ansible.plugins.loader import lookup_loader
+from ansible.plugins.lookup import LookupBase
+
+from ..module_utils.group.state import RECOVERY_PREFIX
+from ..plugin_utils.protected_settings import is_protected
+from ..plugin_utils.variables import host_value, task_value
+
+_WILDCARDS = ("0.0.0.0", "::")
+
+
+class LookupModule(LookupBase):
+    """Each term names a method."""
+
+    def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[Any]:
+        self._variables, self._hostvars = variables, variables["hostvars"]
+        return [getattr(self, name)() for name in terms]
+
+    def _value(self, name: str, host: str = "") -> Any:
+        return (
+            host_value(name, self._hostvars[host], host) if host else task_value(name, self._variables, self._templar)
+        )
+
+    def _hosts(self, kind: str) -> list[str]:
+        lookup = lookup_loader.get("lossless.mysql_ha.hosts", loader=self._loader, templar=self._templar)
+        return list(lookup.run([kind], self._variables, optional=True, skippable=True))
+
+    @functools.cached_property
+    def _applications(self) -> set[str]:
+        return set(self._hosts("application"))
+
+    def protected_settings(self) -> list[str]:
+        return [name for name in self._value("server_settings") if is_protected(str(name))]
+
+    def server_ids(self) -> dict[str, int]:
+        """The default is the IPv4 address as a number, which is stable when the inventory changes; otherwise 0."""
+        ids = {}
+        for host in [*self._value("server_hosts"), *self._hosts("witness")]:
+            address = self._value("mysql_ha_address", host)
+            octets = address.split(".") if re.fullmatch(r"[0-9]+([.][0-9]+){3}", address) else []
+            default = sum(int(octet) << shift for octet, shift in zip(octets, (24, 16, 8, 0)))
+            ids[host] = self._value("mysql_ha_server_id", host) or default
+        return ids
+
+    def server_accounts(self) -> list[dict[str, str]]:
+        """An optional duty has an account if it has a password. Replication and recovery have one for each member."""
+        duties = ["admin", "manager", "monitor", "reconcile", "keeper", "clone", "stream", "backup", "replication"]
+        duties += ["group", "router", "recovery"] if self._value("server_innodb_cluster") else []
+        prefixes = {"replication": self._value("server_replication_user_prefix"), "recovery": RECOVERY_PREFIX}
+        accounts = []
+        for duty in duties:
+            if duty in prefixes:
+                accounts += [{"user": f"{prefixes[duty]}{each}", "duty": duty} for each in self.server_ids().values()]
+            elif duty not in ("stream", "backup", "router") or self._value(f"server_{duty}_password"):
+                accounts.append({"user": self._value(f"server_{duty}_user"), "duty": duty})
+        return accounts
+
+    def restart_order(self) -> list[str]:
+        """Replicas come before the primary. A primary that serves applications restarts only on request."""
+        hosts = [host for host in self._variables["ansible_play_hosts"] if "__server_status" in self._hostvars[host]]
+        status = {host: self._hostvars[host]["__server_status"] for host in hosts}
+        due = [host for host in hosts if status[host]["answers"] and status[host]["restart"]]
+        allowed = [host for host in due if not status[host]["serving"] or self._value("server_restart_primary")]
+        return sorted(allowed, key=lambda host: status[host]["role"] == "primary")
+
+    def _configured_addresses(self, host: str) -> list[str]:
+        name = "haproxy_listen_addresses"
+        return self._value(name, host) if name in self._hostvars[host] else []
+
+    def _listen_addresses(self, host: str) -> list[str]:
+        """HAProxy's addresses, without the default of loopback. Facts are not used: they would vary with --limit."""
+        default = [] if host in self._applications else [self._value("mysql_ha_address", host)]
+        return self._configured_addresses(host) or default
+
+    def haproxy_names(self) -> list[str]:
+        """TLS passes through HAProxy, so clients verify a server's certificate against these names."""
+        names = []
+        for host in self._hosts("haproxy"):
+            names += self._value("mysql_ha_tls_names", host)
+            if addresses := self._listen_addresses(host):
+                names += [host, self._value("mysql_ha_address", host), *addresses]
+        return [name.strip("[]") for name in names if name.strip("[]") not in _WILDCARDS]
+
+    def haproxy_endpoints(self) -> list[dict[str, Any]]:
+        """The drill writes through the HAProxy on its own host, or else through each one that it can reach."""
+        client, hosts, endpoints = self._value("drill_app_host"), self._hosts("haproxy"), []
+        for host in [client] if client in hosts else hosts:
+            if host == client:
+                own, addresses = "127.0.0.1", self._configured_addresses(host) or ["127.0.0.1"]
+            else:
+                own = self._value("mysql_ha_address", host)
+                addresses = [a for a in self._listen_addresses(host) if not re.match("127[.]|::1$|localhost$", a)]
+            prefix = "" if "haproxy_writer_port" in self._hostvars[host] else "mysql_ha_"
+            port = self._value("drill_port") or self._value(f"{prefix}haproxy_writer_port", host)
+            endpoints += [{"address": own if a in ("*", *_WILDCARDS) else a, "port": port} for a in addresses[:1]]
+        return endpoints
