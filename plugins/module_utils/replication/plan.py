@@ -111,7 +111,7 @@ class Planner:
         stages = (
             self._lift_own_fence,
             self._disable_misplaced_semi_sync,
-            *(self._registered_stages() if self.term else self._bootstrap_stages()),
+            *(self._registered_stages(self.term) if self.term else self._bootstrap_stages()),
         )
         for stage in stages:
             decision = stage()
@@ -136,18 +136,16 @@ class Planner:
             ),
         )
 
-    def _registered_stages(self) -> tuple[_Stage, ...]:
+    def _registered_stages(self, term: TermRow) -> tuple[_Stage, ...]:
         """Return the stages that first make the cluster match its membership record, then reach the desired state."""
-        if self.term is None:
-            raise defect("no membership record")
         registered = [s for s in self.replicas if s.server_uuid in self.registered]
-        kept = [s for s in registered if not self._needs_clone(s) and not self._is_leaving(s)]
+        staying = [s for s in registered if not self._needs_clone(s) and not self._is_leaving(s)]
         due = [s for s in self.served if s not in self._registered_to_clone()]
         return (
             self._restore_count,
-            lambda: self._attach(kept),
-            lambda: self._connect(kept, self._k),
-            lambda: self._acknowledge(kept),
+            lambda: self._attach(staying),
+            lambda: self._connect(staying, self._k),
+            lambda: self._acknowledge(staying),
             self._clone_registered,
             lambda: self._enable_semi_sync(self._k),
             self._record_after_unacknowledged,
@@ -164,7 +162,9 @@ class Planner:
             lambda: self._attach(self._registered_to_clone()),
             self._raise_k,
             self._update_description,
-            lambda: self._apply_sidecar_record(kept),
+            lambda: witness_plan.apply_sidecar_record(
+                term, filter(self._replicates_from_primary, staying), self.primary
+            ),
             self._upgrade_schema,
         )
 
@@ -204,8 +204,8 @@ class Planner:
         semi = state.semi_sync
         if semi.source_enabled:
             return steps.Disarm(state.name, state.server_uuid)
-        if isinstance(state.sidecar, ServerState) and state.sidecar.receiver and not state.recorded_sidecar:
-            return steps.ResetWitness(state.name, state.server_uuid, "no membership record lists it")
+        if reset := witness_plan.reset_unrecorded_sidecar(state):
+            return reset
         if (semi.replica_enabled or semi.replica_active) and not self._may_acknowledge(state):
             desired_member = state.name in self.desired.names
             why = "it is not registered" if desired_member else "it is no longer a member"
@@ -276,11 +276,7 @@ class Planner:
         return refusals.errant(self.situation, state, self.primary)
 
     def _base(self) -> Optional[GtidSet]:
-        """Return where a witness may begin; None while a database server in the quorum is unreachable."""
-        if self.term is None:
-            return witness_plan.base(self.primary, database_servers(self.acknowledgers))
-        servers = [self.situation.observation.by_uuid(m.server_uuid) for m in self.term.acknowledging_servers]
-        return witness_plan.base(self.primary, servers)
+        return witness_plan.base_of_quorum(self.situation, self.primary, self.acknowledgers)
 
     def _start_stopped_threads(self, state: ServerState) -> Optional[Decision]:
         if state.receiver is None or state.applier is None:
@@ -523,27 +519,10 @@ class Planner:
 
     def _acknowledge(self, states: Iterable[ServerState]) -> Optional[Decision]:
         for state in states:
-            # A full sidecar resumes by itself. Restarting it needs a write, which fails on a full disk.
-            if not self._replicates_from_primary(state) or state.silent_sidecar or state.full_sidecar:
+            if not self._replicates_from_primary(state) or witness_plan.sidecar_is_unavailable(state):
                 continue
-            sidecar = state.recorded_sidecar
-            misplaced = not state.semi_sync.by_sidecar if state.uses_sidecar else bool(sidecar and sidecar.receiver)
-            if misplaced or not self._acknowledging(state):
+            if witness_plan.needs_handover(state) or not self._acknowledging(state):
                 return steps.Acknowledge(state.name, state.server_uuid, state.uses_sidecar)
-        return None
-
-    def _apply_sidecar_record(self, states: Iterable[ServerState]) -> Optional[Decision]:
-        """Wait until the replicas have applied the record that says who acknowledges for them.
-
-        A failover finds a sidecar in its server's own record, so it must not acknowledge before.
-        """
-        for state in states:
-            entry, own = self.registered[state.server_uuid], state.own_entry
-            if self.term is None or not entry.sidecar_port or not self._replicates_from_primary(state):
-                continue
-            applied = own and state.term and (own.sidecar_uuid, state.term.acknowledgement)
-            if applied != (entry.sidecar_uuid, self.term.acknowledgement):
-                return steps.WaitReceived(state.name, state.server_uuid, self.primary.name, self.primary.executed, True)
         return None
 
     def _active(self, uuids: Optional[Iterable[str]] = None) -> list[ServerState]:
@@ -756,7 +735,7 @@ class Planner:
         if self.term is None:
             raise defect("no membership record")
         members = self._members(set(self.registered))
-        if _comparable(members) != _comparable(self.term.members):
+        if set(members) != set(self.term.members):
             return self._write_record(set(self.registered), self._k, "members' names, addresses or locations")
         if self.term.acknowledgement != self.desired.acknowledgement:
             where = format_acknowledgement(self.desired.acknowledgement)
@@ -858,7 +837,3 @@ class Planner:
                 yield f"{state.name} is not delayed yet. Wait until its rejoin is verified, then run again"
             if state.receiver and state.receiver.state != ON:
                 yield f"{state.name}: the receiver is {state.receiver.state}: {state.receiver.error or 'no error'}"
-
-
-def _comparable(members: Iterable[Member]) -> frozenset[Member]:
-    return frozenset(members)

@@ -4,11 +4,12 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterator, Optional, Sequence
+from typing import Iterable, Iterator, Optional, Sequence
 
 from ..gtid import GtidSet
 from ..refusal import Reason
 from ..server.state import REPLICA, WITNESS, Member, NoAnswer, ServerState, TermRow, database_servers
+from . import steps
 from .situation import DesiredState, Situation
 
 
@@ -35,6 +36,43 @@ def base(primary: ServerState, databases: Sequence[Optional[ServerState]]) -> Op
             return None
         executed &= state.executed
     return executed
+
+
+def base_of_quorum(situation: Situation, primary: ServerState, desired: Sequence[ServerState]) -> Optional[GtidSet]:
+    """Return ``base`` for the registered semi-sync replicas, or before the first record for the desired ones."""
+    if situation.term is None:
+        return base(primary, database_servers(desired))
+    return base(primary, [situation.observation.by_uuid(m.server_uuid) for m in situation.term.acknowledging_servers])
+
+
+def reset_unrecorded_sidecar(state: ServerState) -> Optional[steps.Step]:
+    if isinstance(state.sidecar, ServerState) and state.sidecar.receiver and not state.recorded_sidecar:
+        return steps.ResetWitness(state.name, state.server_uuid, "no membership record lists it")
+    return None
+
+
+def sidecar_is_unavailable(state: ServerState) -> bool:
+    """A full sidecar resumes by itself. Restarting it needs a write, which fails on a full disk."""
+    return bool(state.silent_sidecar or state.full_sidecar)
+
+
+def needs_handover(state: ServerState) -> bool:
+    """Return whether acknowledgement must move from a server to its sidecar, or back."""
+    sidecar = state.recorded_sidecar
+    return not state.semi_sync.by_sidecar if state.uses_sidecar else bool(sidecar and sidecar.receiver)
+
+
+def apply_sidecar_record(term: TermRow, replicas: Iterable[ServerState], primary: ServerState) -> Optional[steps.Step]:
+    """Wait until the replicas have applied the record that says who acknowledges for them.
+
+    A failover finds a sidecar in its server's own record, so it must not acknowledge before.
+    """
+    for state in replicas:
+        entry, own = term.entry(state.server_uuid), state.own_entry
+        applied = own and state.term and (own.sidecar_uuid, state.term.acknowledgement)
+        if entry and entry.sidecar_port and applied != (entry.sidecar_uuid, term.acknowledgement):
+            return steps.WaitReceived(state.name, state.server_uuid, primary.name, primary.executed, True)
+    return None
 
 
 def with_sidecar(
