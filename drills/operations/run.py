@@ -52,7 +52,9 @@ DRILLS: Mapping[str, Drill] = {
         "Clone, deployment, failover, backup, verification and consistency check with 20,000 tables",
         (many_tables.tenants,),
     ),
-    update.NAME: Drill("site updates a cluster of the previous release under load", (update.under_load,)),
+    update.NAME: Drill(
+        "site updates a cluster of the previous release under load", (update.under_load,), update.MUTANTS
+    ),
     "ordinary_habits": Drill(
         "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
         (habits.events, habits.flush, habits.warnings),

@@ -16,6 +16,8 @@ from harness.playbooks import Playbooks
 from lab import config, engine, hosts, startup
 
 NAME = "update_collection"
+MUTANTS = {"keepers_not_restarted": {"__vip_outdated": False}}
+"""Variables that override those of the roles."""
 _WARNING = f"(0.1.0) are not of version {VERSION}"
 _OLD_KEEPERS = service_mutant.Mutant(NAME, "reported", keeper.UNIT, "version.py", VERSION, "0.1.0")
 _CLIENTS, _RATE, _LONGEST_PAUSE = 8, 50, 5.0
@@ -45,7 +47,7 @@ def under_load(stage: Stage) -> None:
         stage.writing(longest_pause=_LONGEST_PAUSE),
         load.running(endpoint, "insert", _CLIENTS, _RATE),
     ):
-        stage.playbooks.run("site")
+        stage.playbooks.run("site", **MUTANTS.get(stage.mutant, {}))
     stage.expect("updated", f"{primary} is still the primary", lambda: stage.roles()[0] == primary)
     stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
     with service_mutant.installed(stage.cluster, _OLD_KEEPERS):

@@ -7,7 +7,7 @@ from typing import Iterable
 
 from ..version import VERSION
 from .pool import Pool
-from .session import PROGRAM, VERSION_ATTRIBUTE
+from .session import PROGRAM, VERSION_ATTRIBUTE, StatementFailed
 
 # 0.1.0 sends no version. The server marks attributes that it had to cut.
 _SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
@@ -27,4 +27,6 @@ def warnings(pool: Pool, servers: Iterable[str], *, within: float) -> list[str]:
             if row["host"] and row["version"] != VERSION:
                 found.add(f"{known.get(row['host'], row['host'])} ({row['version']})")
     advice = "Run the playbooks site and backup of the newest version"
-    return [f"services on {', '.join(sorted(found))} are not of version {VERSION}. {advice}"] if found else []
+    other = [f"services on {', '.join(sorted(found))} are not of version {VERSION}. {advice}"] if found else []
+    failed = {name: e for name, e in answers.items() if isinstance(e, StatementFailed) and e.code == "sql_error"}
+    return other + [f"cannot read the versions of the services on {name}: {e.message}" for name, e in failed.items()]
