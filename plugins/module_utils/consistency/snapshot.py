@@ -23,6 +23,7 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..replication import repoint
+from ..server.deadline import Deadline
 from ..server.executed import executed, wait_executed
 from ..server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ..server.session import Session, StatementFailed
@@ -197,8 +198,7 @@ def _restart_applier(
     sleep: Callable[[float], None],
 ) -> None:
     """Restart the applier without an UNTIL condition, reconnecting if necessary."""
-    ends = clock() + _RESTART_TIMEOUT
-    while True:
+    for _poll in Deadline(_RESTART_TIMEOUT, clock).polls(_RESTART_EVERY, sleep):
         try:
             # Stop first: if an earlier STOP is still pending, START has no effect and the applier stops afterwards.
             repoint.stop_applier(replica_admin(), within=statement)
@@ -211,14 +211,13 @@ def _restart_applier(
             }
             if error.code == "applier_broken":
                 raise HaError(error.code, message, evidence=evidence, next_step=error.next_step) from error
-            if clock() >= ends:
-                raise HaError(
-                    "applier_left_stopped",
-                    f"cannot restart the applier that was stopped for the snapshot: {message}",
-                    evidence={"error": error.code, **evidence},
-                    next_step="Run START REPLICA SQL_THREAD on the replica now: it applies nothing until then.",
-                ) from error
-        sleep(_RESTART_EVERY)
+            failure = error
+    raise HaError(
+        "applier_left_stopped",
+        f"cannot restart the applier that was stopped for the snapshot: {message}",
+        evidence={"error": failure.code, **evidence},
+        next_step="Run START REPLICA SQL_THREAD on the replica now: it applies nothing until then.",
+    ) from failure
 
 
 def _open_in_group(
@@ -283,16 +282,16 @@ def _apply_until(
         replica.execute(
             "START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = %s FOR CHANNEL ''", (gtids,), within=statement
         )
-    ends = clock() + catch_up
-    while True:
+    stall = Deadline(catch_up, clock)
+    for _poll in stall.polls(_POLL_EVERY, sleep):
         threads = repoint.read_threads(replica, within=statement)
         if threads.executed == target and threads.applier != ON:
             return
+        if threads.applier_error and threads.applier != ON:
+            break
         if threads.executed != applied:
-            applied, ends = threads.executed, clock() + catch_up
-        if clock() >= ends or (threads.applier_error and threads.applier != ON):
-            lacks = f"{target - threads.executed} of the snapshot within {catch_up:g} s"
-            applier_message = redact(threads.applier_message)
-            why = f" (error {threads.applier_error}: {applier_message})" if threads.applier_error else ""
-            raise _lagging_error(replica.name, lacks + why, applier=threads.applier, receiver=threads.receiver)
-        sleep(_POLL_EVERY)
+            applied = threads.executed
+            stall.restart()
+    lacks = f"{target - threads.executed} of the snapshot within {catch_up:g} s"
+    cause = f" (error {threads.applier_error}: {redact(threads.applier_message)})" if threads.applier_error else ""
+    raise _lagging_error(replica.name, lacks + cause, applier=threads.applier, receiver=threads.receiver)

@@ -12,6 +12,8 @@ import os
 import time
 from typing import Callable, Iterable, Optional
 
+from ..server.deadline import Deadline
+
 NEEDED = 16 << 20
 """Bytes needed for a new binlog file and InnoDB's temporary tablespace (12 MiB, recreated at every start)."""
 WITHIN = 60.0
@@ -43,14 +45,13 @@ def wait(
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
     """Wait until every directory has enough free space, or until the timeout."""
-    deadline = clock() + WITHIN
+    deadline = Deadline(WITHIN, clock)
     for directory in directories:
-        logged = False
-        while (found := left(directory)) is not None and found < NEEDED:
-            if clock() >= deadline:
-                log(f"{directory}: still full after {WITHIN:g} s; starting mysqld, which will wait for disk space")
-                return
-            if not logged:
-                log(f"{directory}: {found} bytes are free; waiting for {NEEDED} bytes before starting mysqld")
-                logged = True
-            sleep(_POLL_INTERVAL)
+        for number, _poll in enumerate(deadline.polls(_POLL_INTERVAL, sleep)):
+            if (available := left(directory)) is None or available >= NEEDED:
+                break
+            if not number:
+                log(f"{directory}: {available} bytes are free; waiting for {NEEDED} bytes before starting mysqld")
+        else:
+            log(f"{directory}: still full after {WITHIN:g} s; starting mysqld, which will wait for disk space")
+            return

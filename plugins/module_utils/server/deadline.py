@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import time
-from typing import Callable, Iterator, TypeVar
+from typing import Callable, Iterator, Optional, TypeVar
 
 from ..errors import HaError
 
@@ -60,11 +60,11 @@ class Deadline:
     def restart(self) -> None:
         self._ends = self._clock() + self._seconds
 
-    def polls(self, every: float) -> Iterator[None]:
+    def polls(self, every: float, sleep: Optional[Callable[[float], None]] = None) -> Iterator[None]:
         """Yield at once, and again after each pause until the time is over."""
         yield
         while not self.over:
-            time.sleep(every)
+            (sleep or time.sleep)(every)
             yield
 
     def wait_until(self, read: Callable[[], Value], every: float, holds: Callable[[Value], object] = bool) -> Value:

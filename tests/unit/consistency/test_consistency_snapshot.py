@@ -142,7 +142,7 @@ def test_slow_stopping_applier_is_restarted_only_after_it_stopped() -> None:
     """An earlier START would have no effect, and the applier would then stop."""
     pair = Pair()
     pair.world.slow_stop = 6
-    over = mock.patch.object(repoint.Deadline, "over", property(lambda self: True))
+    over = mock.patch.object(repoint, "Deadline", type("Expired", (repoint.Deadline,), {"over": True}))
     with over, pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "applier_still_on"
