@@ -179,7 +179,9 @@ test: lab-up ## run everything except the long suites (test-long, drills, molecu
 	$(PYTEST) $(PARALLEL) -m "not long" tests/gates tests/unit tests/lab tests/integration tests/system $(PYTEST_ARGS)
 
 .PHONY: test-long
-test-long: deployed ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
+# Only the tests on the lab's hosts need a deployed cluster.
+ON_SERVERS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
+test-long: $(if $(filter-out tests/integration%,$(ON_SERVERS)),deployed,$(if $(ON_SERVERS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
 	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)
 
 .PHONY: release-check

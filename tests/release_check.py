@@ -20,13 +20,13 @@ from typing import Any
 
 import yaml
 
-from lab.config import CHECKOUT
+from lab.config import CHECKOUT, path_hash
 from tests.release_steps import PLATFORMS, Step, steps
 
 RESULTS, PAGE = CHECKOUT / "tests" / "release_results.json", CHECKOUT / "docs" / "test-coverage.md"
 LOGS = CHECKOUT / "build" / "release-check"
 VERSION = yaml.safe_load((CHECKOUT / "galaxy.yml").read_text())["version"]
-LAB_NAME = "release"
+LAB_NAME = f"release-{path_hash(CHECKOUT)[:4]}"
 PASSED, FAILED, NOT_RUN = "passed", "FAILED", "not run"
 _OF_THIS_MACHINE = ("LAB_MIRROR", "LAB_BASE_IMAGE", "LAB_DISK", "LAB_DISK_SIZE")
 
@@ -82,11 +82,14 @@ def make(arguments: Sequence[str], title: str) -> bool:
         if name in _OF_THIS_MACHINE or not (name in selecting or name.startswith("LAB_"))
     }
     LOGS.mkdir(parents=True, exist_ok=True)
-    with (LOGS / (re.sub(r"[^\w.]+", "-", title) + ".log")).open("w") as out:
-        command = ["env", f"LAB_NAME={LAB_NAME}", "make", *arguments]
-        return not subprocess.call(
+    log = LOGS / (re.sub(r"[^\w.]+", "-", title) + ".log")
+    with log.open("w") as out:
+        command = ["env", f"LAB_NAME={LAB_NAME}", "PYTEST_ADDOPTS=-ra", "make", *arguments]
+        status = subprocess.call(
             command, cwd=CHECKOUT, env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=out
         )
+    # A skipped test has shown nothing. The log says what it needs.
+    return not status and b"\nSKIPPED [" not in log.read_bytes()
 
 
 def run(chosen: Sequence[Step], results: Results, run_make: Make = make, minutes: float = math.inf) -> bool:

@@ -36,6 +36,8 @@ _FEATURES = {
 }
 """The first of these words in the path of a test decides its row."""
 _HISTORIES = "tests/unit/simulation/test_histories.py"
+_ONLY_DRILLS = "test_lifecycle_drills.py"
+_LABS = {"test_awx_jobs.py": ("LAB_DB_HOSTS=4",)}
 _UPGRADE = ("LAB_MYSQLD=8.0", "LAB_NEXT_MYSQLD=8.4")
 _UPGRADING = {"major_upgrade": SID_80, "journey": BOOKWORM}
 
@@ -86,10 +88,10 @@ def _long_tests() -> Iterator[Step]:
                 yield Step(
                     _feature(path), ("test-long", f"TESTS={path}::test_hundred_thousand_generated_histories[{first}]")
                 )
-        elif "pytest.mark.long" in file.read_text():
-            # Those tests only repeat a drill, which is a step of its own.
-            arguments = ("test-long", f"TESTS={path}", f"PYTEST_ARGS=--deselect {path}::test_drill_passes[")
-            yield Step(_feature(path), arguments, path if file.parent.name == "system" else "")
+        elif "pytest.mark.long" in file.read_text() and file.name != _ONLY_DRILLS:
+            arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
+            group = path if file.parent.name == "system" else ""
+            yield Step(_feature(path), arguments, group, variables=_LABS.get(file.name, ()))
 
 
 def _deployment() -> Iterator[Step]:

@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import sys
+
 import pytest
 
 from drills import registry
@@ -71,3 +73,11 @@ def test_every_drill_and_seed_has_a_step_and_the_manual_has_the_table():
     assert {*(f"SCENARIO={name}" for name in drills), *(f"LAB_SEED={seed}" for seed in COVERING_SEEDS)} <= words
     assert len({step.name for step in every}) == len(every)
     assert release_check.Results(every).table() in release_check.PAGE.read_text(), "run: make release-check LIST=1"
+
+
+@pytest.mark.parametrize(("body", "passes"), [("assert pytest", True), ("pytest.skip()", False), ("assert 0", False)])
+def test_step_with_a_skipped_test_fails(body, passes, tmp_path, monkeypatch):
+    monkeypatch.setattr(release_check, "LOGS", tmp_path)
+    (tmp_path / "test_it.py").write_text(f"import pytest\ndef test_it(): {body}\n")
+    (tmp_path / "Makefile").write_text(f"all:\n\tPYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {sys.executable} -m pytest\n")
+    assert release_check.make(["-C", str(tmp_path)], "step") is passes

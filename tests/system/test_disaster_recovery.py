@@ -15,7 +15,11 @@ from harness import innodb_cluster
 pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
 
 RUNS = [
-    *((name, case, "") for name, drill in run.DRILLS.items() for case in drill.cases),
+    *(
+        pytest.param(name, case, "", marks=pytest.mark.repeats_drill)
+        for name, drill in run.DRILLS.items()
+        for case in drill.cases
+    ),
     *((mutant.drill, "", name) for name, mutant in MUTANTS.items()),
 ]
 

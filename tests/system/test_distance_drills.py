@@ -25,7 +25,14 @@ def lab_is_removed() -> Iterator[None]:
 
 
 # A mutant follows its drill, so that each layout is deployed once.
-@pytest.mark.parametrize(("drill", "mutant"), [(name, mutant) for name in DRILLS for mutant in ("", *mutants.of(name))])
+@pytest.mark.parametrize(
+    ("drill", "mutant"),
+    [
+        pytest.param(name, mutant, marks=() if mutant else pytest.mark.repeats_drill)
+        for name in DRILLS
+        for mutant in ("", *mutants.of(name))
+    ],
+)
 def test_drill_passes_and_its_mutant_fails_the_expected_check(drill: str, mutant: str) -> None:
     REPORT.unlink(missing_ok=True)
     done = playbooks.make("drill", f"SCENARIO={drill}", f"MUTANT={mutant}")

@@ -12,6 +12,7 @@ from .test_witness_drills import drill
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 
+@pytest.mark.repeats_drill
 def test_drill_passes():
     status, report = drill(f"SCENARIO={NAME}")
     assert status == 0, report["reasons"]

@@ -12,7 +12,7 @@ from drills.lifecycle import run
 from drills.paths import REPORTS
 from lab import config
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(5400)]
+pytestmark = [pytest.mark.repeats_drill, pytest.mark.long, pytest.mark.timeout(5400)]
 
 
 @pytest.mark.parametrize("scenario", run.DRILLS)

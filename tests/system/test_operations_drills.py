@@ -10,12 +10,18 @@ from drills.operations.run import DRILLS
 from .test_witness_drills import drill
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
-BREAKS = {"serves_wrong_rows": "no_reads", "never_loaded": "renewed", "no_switchover": "switchover"}
+BREAKS = {
+    "serves_wrong_rows": "no_reads",
+    "never_loaded": "renewed",
+    "no_switchover": "switchover",
+    "keepers_not_restarted": "updated",
+}
 
 
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.timeout(3600)] if name == "many_tables" else []) for name in DRILLS]
 )
+@pytest.mark.repeats_drill
 def test_drill_passes(name):
     status, report = drill(f"SCENARIO={name}")
     assert status == 0, report["reasons"]

@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 
 @pytest.mark.parametrize("name", DRILLS)
+@pytest.mark.repeats_drill
 def test_drill_passes(name):
     status, report = drill(f"SCENARIO={name}")
     assert status == 0, report["reasons"]

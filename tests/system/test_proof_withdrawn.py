@@ -12,6 +12,7 @@ pytestmark = [pytest.mark.long, pytest.mark.usefixtures("manager")]
 assert manager, "the fixture of that name"
 
 
+@pytest.mark.repeats_drill
 def test_false_proof_is_withdrawn_and_a_true_one_stands() -> None:
     code, report = run_drill("proof_withdrawn")
     assert code == 0 and report["verdict"] == "pass" and not report["not_run"], report["reasons"]

@@ -21,6 +21,7 @@ def drill(*variables):
 
 
 @pytest.mark.parametrize("scenario", run.DRILLS)
+@pytest.mark.repeats_drill
 def test_drill_passes(scenario):
     status, report = drill(f"SCENARIO={scenario}")
     assert status == 0, report["reasons"]
