@@ -78,4 +78,4 @@ def test_replica_with_an_unacknowledged_row_is_archived_cloned_and_registered(lo
 
     assert [m.name for m in cluster.maintain("bring_back", "s2").after.term.acknowledgers] == ["s2", "s4", "s5"]
     assert [row["id"] for row in stranded.sql("SELECT id FROM d.t")] == [1, 3]
-    assert docker("exec", "-u", "0", stranded.container, "ls", "/srv/rejoin") == ""
+    assert docker("exec", "-u", "0", stranded.container, "ls", "/srv/rejoin") == "cloned.json", "an attempt is open"
