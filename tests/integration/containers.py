@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import fcntl
 import functools
+import os
 import subprocess
 from pathlib import Path
 
@@ -16,6 +18,27 @@ WITHOUT_SYNC = ("--security-opt", f"seccomp={Path(__file__).with_name('without_s
 A killed process leaves the page cache intact, so no test here can see the difference. The lab's hosts do sync.
 """
 
+SMALL_SERVER = """innodb_buffer_pool_size=32M
+loose_innodb_redo_log_capacity=32M
+innodb_log_buffer_size=4M
+innodb_flush_method=fsync
+innodb_use_native_aio=OFF
+innodb_doublewrite=OFF
+innodb_log_writer_threads=OFF
+innodb_buffer_pool_load_at_startup=OFF
+performance_schema_accounts_size=0
+performance_schema_hosts_size=0
+performance_schema_users_size=0
+performance_schema_max_memory_classes=0
+performance_schema_digests_size=100
+performance_schema_error_size=0
+""" + "".join(
+    f"performance_schema_events_{kind}_{table}_size=0\n"
+    for kind in ("statements", "stages", "transactions", "waits")
+    for table in ("history", "history_long")
+)
+"""Options that spare each start of mysqld the files and buffers that no test reads. The lab's hosts have them all."""
+
 
 def docker(*arguments: str, given: str | None = None, check: bool = True) -> str:
     done = subprocess.run(["docker", *arguments], input=given, capture_output=True, text=True, check=False)
@@ -27,4 +50,16 @@ def docker(*arguments: str, given: str | None = None, check: bool = True) -> str
 @functools.cache
 def image() -> str:
     """Return the name of the lab's image, or "" if there is none."""
-    return docker("images", tag(config.load()), "--format", "{{.Repository}}:{{.Tag}}", check=False)
+    name = docker("images", tag(config.load()), "--format", "{{.Repository}}:{{.Tag}}", check=False)
+    if name:
+        _compile_library(name)
+    return name
+
+
+def _compile_library(name: str) -> None:
+    """Containers mount the checkout read-only, so each process in them would compile the library again."""
+    plugins = config.CHECKOUT / "plugins"
+    with open(__file__, "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        options = ("--rm", "--network=none", f"--user={os.getuid()}", "-v", f"{plugins}:{plugins}")
+        docker("run", *options, "--entrypoint", "python3", name, "-m", "compileall", "-q", str(plugins))

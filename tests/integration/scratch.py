@@ -10,6 +10,7 @@ from __future__ import annotations
 import datetime
 import ipaddress
 import re
+import ssl
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -21,7 +22,7 @@ import pymysql
 import pymysql.cursors
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
-from containers import WITHOUT_SYNC, docker, image
+from containers import SMALL_SERVER, WITHOUT_SYNC, docker, image
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -52,17 +53,7 @@ create_admin_listener_thread=ON
 skip_name_resolve=ON
 character_set_server=utf8mb4
 mysqlx=OFF
-innodb_buffer_pool_size=32M
-loose_innodb_redo_log_capacity=32M
-innodb_log_buffer_size=4M
-innodb_flush_method=fsync
-innodb_use_native_aio=OFF
-performance_schema_digests_size=100
-performance_schema_error_size=0
-performance_schema_events_statements_history_long_size=100
-performance_schema_events_stages_history_long_size=100
-performance_schema_events_transactions_history_long_size=100
-performance_schema_events_waits_history_long_size=100
+{small}
 gtid_mode=ON
 enforce_gtid_consistency=ON
 binlog_row_image=FULL
@@ -141,7 +132,7 @@ class Server:
                 password=password,
                 autocommit=True,
                 cursorclass=pymysql.cursors.DictCursor,
-                ssl={"ca": str(self.farm.files / "ca.pem")},
+                ssl=self.farm.tls,
                 connect_timeout=3,
             )
         except pymysql.err.OperationalError as error:
@@ -190,7 +181,7 @@ class Server:
 
     def create(self, *, extra: str = "", supervised: bool = True) -> None:
         """Create an empty server with the collection's accounts."""
-        config = CONFIG.format(number=self.number, address=self.address, extra=extra)
+        config = CONFIG.format(number=self.number, address=self.address, small=SMALL_SERVER, extra=extra)
         (self.farm.files / f"my-{self.number}.cnf").write_text(config)
         script = (SUPERVISOR if supervised else UNSUPERVISED).format(n=self.number)
         anew = ("exec", self.container, "timeout", "10", "sh", "-c", RESET_TO_TEMPLATE)
@@ -330,6 +321,8 @@ class Farm:
 
     def _certificates(self) -> None:
         self._authority = Authority()
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.tls.load_verify_locations(cadata=self._authority.certificate.decode())
         for number in self.servers:
             self.certify(number)
 
@@ -381,7 +374,7 @@ class Farm:
             " && mysqld --no-defaults --user=mysql --datadir=/var/lib/mysql --loose-innodb-redo-log-capacity=8M"
             " --skip-networking --socket=/tmp/s --mysqlx=OFF --init-file=/scratch/init.sql --pid-file=/tmp/p"
             " 2>>/tmp/log"
-            " && rm -f /var/lib/mysql/auto.cnf /var/lib/mysql/binlog.* || { tail -20 /tmp/log; exit 1; }"
+            " && rm -f /var/lib/mysql/{auto.cnf,binlog.*,*.dblwr} || { tail -20 /tmp/log; exit 1; }"
         )
         docker(
             *("run", "--rm", "--entrypoint", "bash", "-v", f"{self.template}:/var/lib/mysql"),

@@ -118,7 +118,7 @@ def verified(odd: Cluster, backup: str) -> tuple[dict[str, Any], dict[str, Any]]
     service = "ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.service"
     script = (
         f"umask 077; cat >/srv/v.json; {scratch.OWN_FIRST} PYTHONPATH={ROOT}/build/collections"
-        f" PYTHONPYCACHEPREFIX=/tmp/pyc python3 -m {service} --config /srv/v.json --backup {backup}"
+        f" python3 -m {service} --config /srv/v.json --backup {backup}"
     )
     scratch.docker("exec", "-i", odd.host, "bash", "-c", script, given=json.dumps(config), check=False)
     report, compared = (

@@ -116,7 +116,7 @@ class Cluster:
 
     def start(self, request_json: dict[str, Any], **environment: str) -> subprocess.Popen[str]:
         """Start the helper on the backup host."""
-        inside = {"PYTHONPATH": str(ROOT / "build" / "collections"), "PYTHONPYCACHEPREFIX": "/tmp/pyc", **environment}
+        inside = {"PYTHONPATH": str(ROOT / "build" / "collections"), **environment}
         command = ["docker", "exec", "-i", *(f"--env={name}={value}" for name, value in inside.items()), self.host]
         script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('take_backup.py')}"
         return _begun([*command, "bash", "-c", script], request_json)
@@ -462,7 +462,7 @@ def test_restore_verification_compares_backup_with_live_primary(pitr_cluster: Cl
     def verified() -> tuple[int, dict[str, Any]]:
         service = "ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.service"
         script = f"{scratch.OWN_FIRST} exec python3 -m {service} --config /srv/verification.json"
-        inside = ["--env=PYTHONPATH=" + str(ROOT / "build" / "collections"), "--env=PYTHONPYCACHEPREFIX=/tmp/pyc"]
+        inside = ["--env=PYTHONPATH=" + str(ROOT / "build" / "collections")]
         command = ["docker", "exec", *inside, cluster.host, "bash", "-c", script]
         ended = subprocess.run(command, capture_output=True, text=True, check=False)
         assert PASSWORD not in ended.stderr

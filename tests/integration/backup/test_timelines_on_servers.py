@@ -21,7 +21,7 @@ def run_scenario(name, *options, prepare="true", script="rebuild_clusters.py"):
     container = f"timelines-{os.getpid()}-{name}"
     scratch.docker(
         *("run", "-d", "--name", container, "--network", "none", "-v", f"{ROOT}:{ROOT}:ro", *WITHOUT_SYNC, *options),
-        *("-e", f"PYTHONPATH={ROOT}/build/collections", "-e", "PYTHONPYCACHEPREFIX=/tmp/pyc"),
+        *("-e", f"PYTHONPATH={ROOT}/build/collections"),
         *("--rm", "--init", "--entrypoint", "sleep", scratch.image(), "1200"),
     )
     try:

@@ -71,7 +71,7 @@ class History:
 
     def restore(self, backup: str, **options: Any) -> dict[str, Any]:
         script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('restore_copy.py')}"
-        inside = [f"--env=PYTHONPATH={ROOT}/build/collections", "--env=PYTHONPYCACHEPREFIX=/tmp/pyc", self.servers.host]
+        inside = [f"--env=PYTHONPATH={ROOT}/build/collections", self.servers.host]
         given = json.dumps({"into": COPY, "directory": REPOSITORY, "backup": backup, **options})
         command = ["docker", "exec", "-i", *inside, "bash", "-c", script]
         return dict(

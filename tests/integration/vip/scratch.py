@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import waiting
-from containers import docker, image
+from containers import SMALL_SERVER, docker, image
 
 from .commands import Commands
 
@@ -41,8 +41,6 @@ secure_file_priv=NULL
 server_id={number}
 mysqlx=OFF
 skip_name_resolve=ON
-innodb_buffer_pool_size=32M
-innodb_redo_log_capacity=32M
 gtid_mode=ON
 enforce_gtid_consistency=ON
 sync_relay_log=1
@@ -233,7 +231,7 @@ class Host:
 
     # --- mysqld ---------------------------------------------------------------------------------------------------
     def initialise(self) -> None:
-        self.put("/etc/my-vip.cnf", MYSQLD.format(number=self.number), "0644")
+        self.put("/etc/my-vip.cnf", MYSQLD.format(number=self.number) + SMALL_SERVER, "0644")
         self.run("chown", "mysql:mysql", "/var/lib/mysql")
         self.run("mysqld", "--defaults-file=/etc/my-vip.cnf", "--initialize-insecure")
 
@@ -275,7 +273,7 @@ class Host:
 
     @staticmethod
     def program(name: str, *arguments: str) -> tuple[str, ...]:
-        python = ("env", f"PYTHONPATH={LIBRARY}", "PYTHONPYCACHEPREFIX=/tmp/pyc", "python3")
+        python = ("env", f"PYTHONPATH={LIBRARY}", "python3")
         return (*python, "-m", f"{PACKAGE}.{name}", *arguments)
 
     def stop_keeper(self) -> None:
