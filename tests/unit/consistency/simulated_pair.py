@@ -6,6 +6,7 @@ Time is simulated: statements and sleeps advance it. Queries are symbolic instea
 
 from __future__ import annotations
 
+import bisect
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
@@ -106,7 +107,7 @@ class World:
             return
         changed = {key: value for key, value in changes.items() if self.rows.get(key) != value}
         if changed:
-            self.log.append(Commit(len(self.log) + 1, self.now, changed, frozenset(changed) & set(self.rows)))
+            self.log.append(Commit(len(self.log) + 1, self.now, changed, frozenset(changed.keys() & self.rows.keys())))
             apply(self.rows, changed)
 
     def lock(self, keys: frozenset[Key]) -> None:
@@ -128,7 +129,7 @@ class World:
 
     def executed(self) -> str:
         self.acknowledge()
-        return gtids(sum(each.at + self.unseen <= self.now for each in self.log), hung=not self.hanging)
+        return gtids(bisect.bisect(self.log, self.now, key=lambda each: each.at + self.unseen), hung=not self.hanging)
 
 
 def gtids(number: int, *, hung: bool) -> str:
