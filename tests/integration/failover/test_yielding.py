@@ -96,7 +96,7 @@ def test_start_of_a_clone_yields(lossless, monkeypatch, how):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("phase", ["_open", "_apply_until", "_verify_applier_stayed_stopped"])
+@pytest.mark.parametrize("phase", ["commits_blocked", "_apply_until", "_verify_applier_stayed_stopped"])
 def test_failover_does_not_wait_for_a_snapshot_check(lossless, monkeypatch, phase):
     cluster, failover = lossless(3)
     s1, s2, _s3 = cluster.servers
