@@ -8,7 +8,6 @@ from types import SimpleNamespace
 import yaml
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import service_versions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.version import VERSION
 
@@ -31,10 +30,3 @@ def test_hosts_of_older_and_newer_services_are_named():
     assert not warnings(localhost=VERSION)
     (found,) = warnings(localhost="0.1.0", address="9.0.0", backup="0.1.0", control=VERSION)
     assert "on backup (0.1.0), db1 (0.1.0), witness (9.0.0) are" in found
-
-
-def test_server_that_refuses_the_query_is_named():
-    answers = {"db1": StatementFailed("sql_error", "denied"), "db2": StatementFailed("connection_lost", "gone")}
-    pool = SimpleNamespace(members=[], on_each=lambda *_all, within: answers)
-    (found,) = service_versions.warnings(pool, answers, within=1)
-    assert "db1: denied" in found

@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from typing import Iterable
 
+from ..errors import HaError
 from ..version import VERSION
 from .pool import Pool
-from .session import PROGRAM, VERSION_ATTRIBUTE, StatementFailed
+from .session import PROGRAM, VERSION_ATTRIBUTE
 
 # 0.1.0 sends no version. The server marks attributes that it had to cut.
 _SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
@@ -28,5 +29,7 @@ def warnings(pool: Pool, servers: Iterable[str], *, within: float) -> list[str]:
                 found.add(f"{known.get(row['host'], row['host'])} ({row['version']})")
     advice = "Run the playbooks site and backup of the newest version"
     other = [f"services on {', '.join(sorted(found))} are not of version {VERSION}. {advice}"] if found else []
-    failed = {name: e for name, e in answers.items() if isinstance(e, StatementFailed) and e.code == "sql_error"}
-    return other + [f"cannot read the versions of the services on {name}: {e.message}" for name, e in failed.items()]
+    unknown = {name: e.message for name, e in answers.items() if isinstance(e, HaError) and e.code == "sql_error"}
+    # The caller's own connection is one row.
+    unknown |= {name: "raise performance_schema_session_connect_attrs_size" for name in answers if answers[name] == []}
+    return other + [f"cannot read the versions of the services on {name}: {cause}" for name, cause in unknown.items()]
