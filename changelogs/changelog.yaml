@@ -32,6 +32,8 @@ releases:
           A failover after intact replicas have rebooted is now automatic.
         - A clone could overwrite commits that a shutdown had confirmed to clients. ``restore_cluster`` could delete unarchived
           relay logs without a copy.
+        - A host that hung or lost power while its dump, consistency check or switchover with XA held the global read lock
+          blocked commits for hours.
         - A running switchover or ``site``, or ``FLUSH`` on the replicas, could prevent a failover. A switchover could fail
           at full load.
         - Writes stayed blocked when every replica needed a clone, and a table outside InnoDB prevented repairs.

@@ -27,6 +27,7 @@ from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
 from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
+from ..server.read_lock import HOLDER_TIMEOUT
 from ..server.session import ConnectFailed, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import lineage
@@ -569,7 +570,8 @@ class LiveEffects:
         if not xa.in_use(self._session(name), within=self._deadline):
             return False
         connect = functools.partial(self._extra_session, name)
-        self._commit_block = connect()
+        self._commit_block = self._locks.read_lock_holder = connect()
+        self._commit_block.execute("SET SESSION wait_timeout = %s", (HOLDER_TIMEOUT,), within=self._deadline)
         try:
             budgets.execute(
                 self._commit_block, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
@@ -593,7 +595,7 @@ class LiveEffects:
             self._release_commit_block()
 
     def _release_commit_block(self) -> None:
-        session, self._commit_block = self._commit_block, None
+        session, self._commit_block, self._locks.read_lock_holder = self._commit_block, None, None
         if session is not None:
             session.close()
 

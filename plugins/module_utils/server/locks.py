@@ -15,7 +15,8 @@ import threading
 from typing import Mapping, Optional, Sequence, Union
 
 from ..errors import HaError
-from .pool import Pool, in_parallel
+from .pool import Pool, in_background, in_parallel
+from .read_lock import HOLDER_TIMEOUT
 from .session import Session
 from .session_variables import WAIT_TIMEOUT
 
@@ -57,6 +58,8 @@ class Locks:
         self._mutex = threading.Lock()
         self._held: dict[str, Session] = {}
         self._lost: dict[str, str] = {}
+        self.read_lock_holder: Optional[Session] = None
+        """A connection with the global read lock, which is kept alive as long as the cluster lock."""
         self._end = threading.Event()
         self._thread: Optional[threading.Thread] = None
 
@@ -172,6 +175,8 @@ class Locks:
 
     def keep(self) -> None:
         """Run one keep-alive round. A busy or slow connection does not count as a lost lock."""
+        if holder := self.read_lock_holder:
+            in_background(lambda: holder.when_idle("DO 0", within=HOLDER_TIMEOUT))
         with self._mutex:
             held = {name: session for name, session in self._held.items() if name not in self._lost}
 

@@ -21,6 +21,8 @@ _LONG_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
     f" AND {CLIENT_THREADS} AND PROCESSLIST_TIME >= "
 )
+HOLDER_TIMEOUT = 30
+"""Seconds after which the server disconnects a holder that has hung or lost power, so that commits resume."""
 _PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
 
 
@@ -47,6 +49,7 @@ def commits_blocked(
         # wait until the statement ends, even after the lock request has timed out.
         if int(session.one(f"{_LONG_STATEMENTS}{policy.long_statement}", within=within)["number"]):
             continue
+        session.execute(f"SET @saved_wait_timeout = @@wait_timeout, wait_timeout = {HOLDER_TIMEOUT}", within=within)
         try:
             session.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_TIMEOUT + within)
         except StatementFailed as error:
@@ -58,6 +61,7 @@ def commits_blocked(
         finally:
             # Also after a timeout: the session keeps those component locks that it did acquire (observed on 9.7).
             release_lock(session, "UNLOCK TABLES", within)
+            release_lock(session, "SET SESSION wait_timeout = @saved_wait_timeout", within)
     raise HaError(
         "snapshot_not_locked",
         f"cannot take a snapshot on {session.name}: long-running statements prevented FLUSH TABLES WITH READ LOCK",

@@ -14,6 +14,7 @@ import pytest
 import xa_client
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import tail
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import membership
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers, plan
@@ -125,3 +126,18 @@ def test_failover_keeps_acknowledged_xa_and_the_old_primary_is_cloned(lossless: 
     for replica in (s1, other):
         replica.catches_up(new)
         assert (rows(replica), prepared(replica)) == ({2, 3}, set())
+
+
+def test_read_lock_of_a_switchover_lasts_as_long_as_its_run(lossless: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster, _failover = lossless(3)
+    s1 = cluster.servers[0]
+    s1.sql(*TABLE, *prepare(1))
+    monkeypatch.setattr(effects, "HOLDER_TIMEOUT", 5)
+    with contextlib.closing(Members(cluster.members(), cluster.login)) as pool:
+        run = effects.LiveEffects(pool, "scratch", None, deadline=10)
+        run.lock(["s1"], 1, wait=10)
+        assert run.block_xa("s1", 10)
+        with pytest.raises(pymysql.err.OperationalError, match="Lock wait timeout"):
+            s1.sql("SET lock_wait_timeout = 10", "INSERT INTO app.t VALUES (2)")
+        run.release_locks()  # the connection stays open and silent, like that of a host without power
+        s1.sql("SET lock_wait_timeout = 20", "INSERT INTO app.t VALUES (2)")

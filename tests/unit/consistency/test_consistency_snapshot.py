@@ -311,6 +311,7 @@ def test_the_lock_is_held_for_two_statements() -> None:
         "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY",
         "SELECT @@GLOBAL.gtid_executed AS gtids",
         "UNLOCK TABLES",
+        "SET SESSION wait_timeout = @saved_wait_timeout",
         "SAVEPOINT nothing_read",
     ]
 
