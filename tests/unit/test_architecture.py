@@ -150,10 +150,7 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
-    **{
-        ("plugins/module_utils/server/deadline.py", name): "anything: use these"
-        for name in ("polls", "wait_until", "retry")
-    },
+    ("plugins/module_utils/server/deadline.py", "__init__"): "anything: use Deadline",
     ("plugins/module_utils/backup/repository_reader.py", "read_after_transfer"): "the ownership transfer",
     ("plugins/module_utils/witness/accounts.py", "_verify"): "the pause after a wrong password",
     ("plugins/module_utils/rejoin/self_clone.py", "excluded"): "the end of an automatic clone",

@@ -198,26 +198,26 @@ def _restart_applier(
     sleep: Callable[[float], None],
 ) -> None:
     """Restart the applier without an UNTIL condition, reconnecting if necessary."""
-    for _poll in Deadline(_RESTART_TIMEOUT, clock).polls(_RESTART_EVERY, sleep):
-        try:
-            # Stop first: if an earlier STOP is still pending, START has no effect and the applier stops afterwards.
-            repoint.stop_applier(replica_admin(), within=statement)
-            repoint.start_applier(replica_admin(), within=statement)
-            return
-        except HaError as error:
-            message = redact(error.message, int(error.evidence.get("errno", 0)))
-            evidence = {
-                name: redact(str(value)) if name in _MESSAGE_KEYS else value for name, value in error.evidence.items()
-            }
-            if error.code == "applier_broken":
-                raise HaError(error.code, message, evidence=evidence, next_step=error.next_step) from error
-            failure = error
-    raise HaError(
-        "applier_left_stopped",
-        f"cannot restart the applier that was stopped for the snapshot: {message}",
-        evidence={"error": failure.code, **evidence},
-        next_step="Run START REPLICA SQL_THREAD on the replica now: it applies nothing until then.",
-    ) from failure
+
+    def restart() -> None:
+        # Stop first: if an earlier STOP is still pending, START has no effect and the applier stops afterwards.
+        repoint.stop_applier(replica_admin(), within=statement)
+        repoint.start_applier(replica_admin(), within=statement)
+
+    try:
+        deadline = Deadline(_RESTART_TIMEOUT, clock, sleep)
+        deadline.retry(restart, _RESTART_EVERY, lambda e: isinstance(e, HaError) and e.code != "applier_broken")
+    except HaError as error:
+        message = redact(error.message, int(error.evidence.get("errno", 0)))
+        evidence = {key: redact(str(value)) if key in _MESSAGE_KEYS else value for key, value in error.evidence.items()}
+        if error.code == "applier_broken":
+            raise HaError(error.code, message, evidence=evidence, next_step=error.next_step) from error
+        raise HaError(
+            "applier_left_stopped",
+            f"cannot restart the applier that was stopped for the snapshot: {message}",
+            evidence={"error": error.code, **evidence},
+            next_step="Run START REPLICA SQL_THREAD on the replica now: it applies nothing until then.",
+        ) from error
 
 
 def _open_in_group(
@@ -282,16 +282,18 @@ def _apply_until(
         replica.execute(
             "START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = %s FOR CHANNEL ''", (gtids,), within=statement
         )
-    stall = Deadline(catch_up, clock)
-    for _poll in stall.polls(_POLL_EVERY, sleep):
-        threads = repoint.read_threads(replica, within=statement)
-        if threads.executed == target and threads.applier != ON:
-            return
-        if threads.applier_error and threads.applier != ON:
-            break
-        if threads.executed != applied:
-            applied = threads.executed
+    stall = Deadline(catch_up, clock, sleep)
+
+    def has_stopped(seen: repoint.Threads) -> bool:
+        nonlocal applied
+        if seen.executed != applied:
+            applied = seen.executed
             stall.restart()
+        return seen.applier != ON and (applied == target or bool(seen.applier_error))
+
+    threads = stall.wait_until(lambda: repoint.read_threads(replica, within=statement), _POLL_EVERY, has_stopped)
+    if threads.executed == target and threads.applier != ON:
+        return
     lacks = f"{target - threads.executed} of the snapshot within {catch_up:g} s"
     cause = f" (error {threads.applier_error}: {redact(threads.applier_message)})" if threads.applier_error else ""
     raise _lagging_error(replica.name, lacks + cause, applier=threads.applier, receiver=threads.receiver)

@@ -45,9 +45,9 @@ def wait(
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
     """Wait until every directory has enough free space, or until the timeout."""
-    deadline = Deadline(WITHIN, clock)
+    deadline = Deadline(WITHIN, clock, sleep)
     for directory in directories:
-        for number, _poll in enumerate(deadline.polls(_POLL_INTERVAL, sleep)):
+        for number, _poll in enumerate(deadline.polls(_POLL_INTERVAL)):
             if (available := left(directory)) is None or available >= NEEDED:
                 break
             if not number:

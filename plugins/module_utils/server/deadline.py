@@ -34,8 +34,13 @@ def total_timeout(within: float) -> float:
 class Deadline:
     """A countdown of ``within`` seconds, which may itself be the remainder of another deadline."""
 
-    def __init__(self, within: float, clock: Callable[[], float] = time.monotonic) -> None:
-        self._clock = clock
+    def __init__(
+        self,
+        within: float,
+        clock: Callable[[], float] = time.monotonic,
+        sleep: Optional[Callable[[float], None]] = None,
+    ) -> None:
+        self._clock, self._sleep = clock, sleep or time.sleep
         self._seconds = within
         self._ends = clock() + within
         self.within = total_timeout(within)
@@ -60,17 +65,17 @@ class Deadline:
     def restart(self) -> None:
         self._ends = self._clock() + self._seconds
 
-    def polls(self, every: float, sleep: Optional[Callable[[float], None]] = None) -> Iterator[None]:
+    def polls(self, every: float) -> Iterator[None]:
         """Yield at once, and again after each pause until the time is over."""
         yield
         while not self.over:
-            (sleep or time.sleep)(every)
+            self._sleep(every)
             yield
 
     def wait_until(self, read: Callable[[], Value], every: float, holds: Callable[[Value], object] = bool) -> Value:
         """Poll until the value satisfies ``holds`` or the time is over, and return the last value."""
         while not holds(value := read()) and not self.over:
-            time.sleep(every)
+            self._sleep(every)
         return value
 
     def retry(self, attempt: Callable[[], Value], every: float, is_transient: Callable[[Exception], object]) -> Value:
@@ -81,4 +86,4 @@ class Deadline:
             except (HaError, OSError) as error:
                 if self.over or not is_transient(error):
                     raise
-            time.sleep(every)
+            self._sleep(every)
