@@ -24,7 +24,6 @@ innodb_log_buffer_size=4M
 innodb_flush_method=fsync
 innodb_use_native_aio=OFF
 innodb_doublewrite=OFF
-innodb_log_writer_threads=OFF
 innodb_buffer_pool_load_at_startup=OFF
 performance_schema_accounts_size=0
 performance_schema_hosts_size=0
