@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Grouping and ordering of tests for parallel runs.
 
-Tests on servers mostly wait, so their groups start first. Timing-sensitive tests, on the lab hosts or on partitioned
-networks, follow. Unit tests use the CPU time that those leave, each file in one worker so that its fixtures run once.
+The lab group is the longest, so it starts first. The gates share one tree. Tests that start their own servers mostly
+wait: they form three groups, and unit tests fill the gaps. Timing-sensitive tests, on the lab hosts or on partitioned
+networks, run last.
 """
 
 from __future__ import annotations
@@ -20,16 +21,16 @@ from lab import config, existing_server
 
 _TESTS = Path(__file__).parent
 _LAB, _GATES, _REPLICAS, _COPIES, _COMPARISONS = "lab", "gates", "replicas", "copies", "comparisons"
-_ANYWHERE, _ADDRESSES, _DRILLS, _FAILOVERS = "", "addresses", "drills", "failovers"
-_ORDER = (_LAB, _FAILOVERS, _COPIES, _REPLICAS, _COMPARISONS, _GATES, _DRILLS, _ADDRESSES, _ANYWHERE)
-_UNIT_TEST_NICENESS = 5
+_ANYWHERE, _ADDRESSES, _DRILLS = "", "addresses", "drills"
+_ORDER = (_LAB, _GATES, _REPLICAS, _COMPARISONS, _COPIES, _ANYWHERE, _ADDRESSES, _DRILLS)
+"""A worker is assigned its next group two tests ahead. The last two lab tests are long, so the shortest is fourth."""
 _GROUPS = {
     "gates": _GATES,
     "integration/backup": _COPIES,
     "integration/clone": _COPIES,
     "integration/binlog": _COPIES,
     "integration/consistency": _COMPARISONS,
-    "integration/failover": _FAILOVERS,
+    "integration/group": _COPIES,
     "integration/released": _COPIES,
     "integration/modules": _COMPARISONS,
     "integration/vip": _ADDRESSES,
@@ -52,22 +53,14 @@ def _group(item: pytest.Item) -> str:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        item.add_marker(pytest.mark.xdist_group(_group(item) or str(item.path)))
+        if _group(item):
+            item.add_marker(pytest.mark.xdist_group(_group(item)))
     items.sort(key=lambda item: _ORDER.index(_group(item)))
 
 
 def pytest_collection_finish() -> None:
     """Exclude the thousands of long-lived test items from garbage collection."""
     gc.freeze()
-
-
-def pytest_configure() -> None:
-    gc.set_threshold(50_000, 20, 20)
-
-
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    if "PYTEST_XDIST_WORKER" in os.environ and _group(item) == _ANYWHERE:
-        os.nice(max(0, _UNIT_TEST_NICENESS - os.nice(0)))
 
 
 _LAB_LOCK = pytest.StashKey[int]()
@@ -109,8 +102,8 @@ def repeat_command(path: Path, is_long: bool) -> str:
 
 
 def pytest_xdist_auto_num_workers() -> int:
-    """Use two workers more than there are cores, because tests that wait for servers leave CPU idle."""
-    return len(os.sched_getaffinity(0)) + 2
+    """Use one worker more than there are cores, because tests that wait for servers leave CPU idle."""
+    return len(os.sched_getaffinity(0)) + 1
 
 
 @pytest.fixture(autouse=True, scope="session")

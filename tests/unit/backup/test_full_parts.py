@@ -343,7 +343,7 @@ def test_tool_starts_under_read_lock_which_is_then_released() -> None:
     snapshot = server.instant()
     assert str(snapshot.gtids).endswith(":1-5") and snapshot.prepared_xa == (("X'6f27',X'ff',7",), 1)
     held = server.told[server.told.index("start") - 2 :]
-    assert [each.split()[0] for each in held] == ["FLUSH", "START", "start", "UNLOCK"]
+    assert [each.split()[0] for each in held] == ["FLUSH", "START", "start", "UNLOCK", "SET"]
     # A failed lock request is released too, because it keeps some of its locks.
     assert server.told.count("UNLOCK TABLES") == 2
 
@@ -355,7 +355,7 @@ def test_read_lock_is_released_on_error() -> None:
     server = Server(opened=0)
     with pytest.raises(HaError):
         server.instant(fails)
-    assert server.told[-1] == "UNLOCK TABLES"
+    assert server.told[-2:] == ["UNLOCK TABLES", "SET SESSION wait_timeout = @saved_wait_timeout"]
     with pytest.raises(HaError) as caught:
         Server(long=99).instant()
     assert caught.value.code == "snapshot_not_locked"
