@@ -42,7 +42,7 @@ DRILL = $(strip $(VENV)/python -m drills --prepare $(if $(GATE),--gate) $(call o
   $(call option,REPEAT,repeat) $(call option,COMMITS,commits) $(call option,MEGABYTES,megabytes) $(call option,DELAY,delay))
 LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
-# Use all cores. Tests in one group (tests/conftest.py) run sequentially.
+# Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
 PARALLEL := -n auto --maxprocesses 8 --dist loadgroup --no-loadscope-reorder
 PLAYBOOK := $(VENV)/ansible-playbook
 

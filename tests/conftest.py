@@ -53,9 +53,13 @@ def _group(item: pytest.Item) -> str:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        if _group(item):
-            item.add_marker(pytest.mark.xdist_group(_group(item)))
+        # The tests of a file share one worker, so that its fixtures run once.
+        item.add_marker(pytest.mark.xdist_group(_group(item) or str(item.path)))
     items.sort(key=lambda item: _ORDER.index(_group(item)))
+
+
+def pytest_configure() -> None:
+    gc.set_threshold(50_000, 20, 20)
 
 
 def pytest_collection_finish() -> None:

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import yaml
 
+from harness.hosts import Hosts
 from harness.playbooks import last_failure as end
 from lab import config
-from lab.names import short_name
 
 ROOT = Path(__file__).resolve().parents[2]
 STATE = config.load().state
@@ -117,10 +117,7 @@ def changed(output: str) -> dict[str, int]:
 def on_host(host: str, *command: str) -> str:
     """Return the standard output of a command on a lab host, bypassing the network. Errors are ignored."""
     inner = shlex.join(command)
-    container = config.load().container(short_name(host))
-    done = run("docker", "exec", container, "sh", "-c", f"{inner} 2>/dev/null || true", seconds=60)
-    assert done.returncode == 0, done.stdout
-    return done.stdout.strip() + "\n"
+    return Hosts().run(host, "sh", "-c", f"{inner} 2>/dev/null || true") + "\n"
 
 
 def secrets() -> list[str]:
