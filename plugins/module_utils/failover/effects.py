@@ -96,8 +96,6 @@ class LiveEffects:
         self._deadline = deadline
         self._locks = Locks(members, cluster, within=deadline)
         self._silent = silent
-        self._commit_block: Optional[Session] = None
-        """The connection that holds the global read lock on the old primary of a switchover."""
 
     # --- reading -----------------------------------------------------------------------------------------------------
     def clock(self) -> float:
@@ -504,8 +502,8 @@ class LiveEffects:
 
         :raises HaError: all failures combined; ``situation_changed`` if semi-sync is not enabled.
         """
-        if self._commit_block is not None and self._commit_block.name == name:
-            self._release_commit_block()
+        if (holder := self._locks.read_lock_holder) and holder.name == name:
+            self._release_read_lock()
         failed: list[HaError] = []
         for flag, needs_semi_sync in (("super_read_only", False), ("read_only", True)):
             try:
@@ -570,11 +568,11 @@ class LiveEffects:
         if not xa.in_use(self._session(name), within=self._deadline):
             return False
         connect = functools.partial(self._extra_session, name)
-        self._commit_block = self._locks.read_lock_holder = connect()
-        self._commit_block.execute("SET SESSION wait_timeout = %s", (HOLDER_TIMEOUT,), within=self._deadline)
+        holder = self._locks.read_lock_holder = connect()
+        holder.execute("SET SESSION wait_timeout = %s", (HOLDER_TIMEOUT,), within=self._deadline)
         try:
             budgets.execute(
-                self._commit_block, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
+                holder, "FLUSH TABLES WITH READ LOCK", budget=budget, within=self._deadline, connect=connect
             )
         except StatementFailed as error:
             if error.errno not in (ER.LOCK_WAIT_TIMEOUT, ER.QUERY_INTERRUPTED):
@@ -587,15 +585,15 @@ class LiveEffects:
 
         :returns: the IDs of the sessions that could not be killed.
         """
-        if self._commit_block is None:
+        if (holder := self._locks.read_lock_holder) is None:
             return []
         try:
-            return xa.end_sessions(self._commit_block, within=self._deadline)
+            return xa.end_sessions(holder, within=self._deadline)
         finally:
-            self._release_commit_block()
+            self._release_read_lock()
 
-    def _release_commit_block(self) -> None:
-        session, self._commit_block, self._locks.read_lock_holder = self._commit_block, None, None
+    def _release_read_lock(self) -> None:
+        session, self._locks.read_lock_holder = self._locks.read_lock_holder, None
         if session is not None:
             session.close()
 
