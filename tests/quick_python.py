@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""CPU savings for Ansible and its linters during tests. Imported at Python startup through a .pth file.
+"""CPU savings for Ansible and its linters during tests.
+
+A .pth file imports this on the controller, and callback_plugins/packed_once.py sends it with each module.
 
 * Ansible ships a module's sources in a zip file, and compiling them is a third of a task's cost. Compiled code is
   cached under the hash of its source, so the code that runs is the code that was sent.
@@ -20,20 +22,24 @@ _compile, _get = zipimport._compile_source, zipimport._get_module_code
 _code_cache = {}
 
 
-def _compile_cached(pathname, source, *more):
+def cached(source, filename, compile_it):
     cache_dir = f"/tmp/.compiled-once-{os.geteuid()}"
-    cache_file = f"{cache_dir}/{_imp.source_hash(0, source).hex()}-{len(source)}"
+    cache_file = f"{cache_dir}/{_imp.source_hash(0, source).hex()}-{len(source)}.{sys.implementation.cache_tag}"
     try:
         with open(cache_file, "rb") as file:
             code = marshal.loads(file.read())
     except (OSError, EOFError, ValueError):
-        code = _compile(pathname, source, *more)
+        code = compile_it()
         os.makedirs(cache_dir, mode=0o700, exist_ok=True)
         with open(f"{cache_file}.{os.getpid()}", "wb") as file:
             marshal.dump(code, file)
         os.replace(file.name, cache_file)
-    _imp._fix_co_filename(code, pathname)
+    _imp._fix_co_filename(code, filename)
     return code
+
+
+def _compile_cached(pathname, source, *more):
+    return cached(source, pathname, lambda: _compile(pathname, source, *more))
 
 
 def _get_code_cached(importer, name):

@@ -13,6 +13,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -83,7 +84,10 @@ def make(arguments: Sequence[str], title: str) -> bool:
     }
     LOGS.mkdir(parents=True, exist_ok=True)
     log = LOGS / (re.sub(r"[^\w.]+", "-", title) + ".log")
-    with log.open("w") as out:
+    with log.open("w") as out, tempfile.TemporaryDirectory() as packed:
+        # The demos and Molecule run an unmodified Ansible.
+        if "drill" in arguments or "test-long" in arguments:
+            environment |= {"PACKED_ONCE": packed, "ANSIBLE_CALLBACK_PLUGINS": str(CHECKOUT / "tests/callback_plugins")}
         command = ["env", f"LAB_NAME={LAB_NAME}", "PYTEST_ADDOPTS=-ra", "make", *arguments]
         status = subprocess.call(
             command, cwd=CHECKOUT, env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=out

@@ -113,8 +113,6 @@ def _inventory(calls: Sequence[Call], directory: Path) -> str:
             # container.
             wrapper = directory / name
             wrapper.write_text(f'#!/bin/sh\nexec docker exec -i {name} python3 "$@"\n')
-            inside = f"{name}:/usr/lib/python3/dist-packages/usercustomize.py"
-            subprocess.run(["docker", "cp", ROOT / "tests" / "quick_python.py", inside], check=True)
             wrapper.chmod(0o755)
             python = str(wrapper)
         hosts[name] = {"ansible_connection": "local", "ansible_python_interpreter": python}

@@ -4,32 +4,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from harness import keeper
 from harness.hosts import Hosts
 
-_MODULE_PATH = "/usr/lib/python3/dist-packages/quick_python"
 _PAUSED_MARKER = "/run/keeper-rests"
-
-
-@pytest.fixture(autouse=True, scope="module")
-def quick_python() -> Iterator[None]:
-    hosts = Hosts()
-    source = (Path(__file__).parents[1] / "quick_python.py").read_text()
-    for name in hosts.names:
-        hosts.run(
-            name,
-            "sh",
-            "-c",
-            f'printf %s "$0" >{_MODULE_PATH}.py && echo import quick_python >{_MODULE_PATH}.pth',
-            source,
-        )
-    yield
-    for name in hosts.names:
-        hosts.run(name, "rm", "-f", f"{_MODULE_PATH}.pth")
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -56,13 +56,8 @@ class Bare:
 
 
 @pytest.fixture(scope="module")
-def quick_python():
-    """Replace the fixture of conftest.py, which is for the main lab."""
-
-
-@pytest.fixture(scope="module")
 def pause_keepers():
-    """Likewise."""
+    """Replace the fixture of conftest.py, which is for the main lab."""
 
 
 @pytest.fixture(scope="module")
