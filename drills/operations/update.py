@@ -10,9 +10,12 @@ from drills.core import service_mutant
 from drills.errors import DrillError
 from drills.operations.stage import WITHIN, Stage
 from harness import keeper, released, sysbench
+from harness.archive import Archive
+from harness.backup_host import HOST
 from harness.cluster import Cluster
 from harness.paths import WORK
 from harness.playbooks import Playbooks
+from harness.servers import Servers
 from lab import config, engine, hosts, startup
 
 NAME = "update_collection"
@@ -33,6 +36,7 @@ def previous_release() -> Cluster:
     hosts.down(engine.ensure(), lab)
     startup.up(lab)
     playbooks.run("site")
+    playbooks.run("backup")
     return Cluster.open()
 
 
@@ -40,6 +44,9 @@ def under_load(stage: Stage) -> None:
     def status() -> str:
         return " ".join(stage.playbooks.run("status").report["topology"]["host_warnings"])
 
+    archive, servers = Archive(stage.cluster.hosts, HOST), Servers(stage.cluster.hosts, stage.names)
+    archive.catch_up(servers)
+    backup = archive.take_full_backup()
     before, primary, endpoint = status(), stage.roles()[0], stage.cluster.access.write_endpoint
     stage.expect("reported", before, lambda: all(each in before for each in (_WARNING, *stage.names)))
     with (
@@ -49,9 +56,17 @@ def under_load(stage: Stage) -> None:
     ):
         stage.playbooks.run("site", **MUTANTS.get(stage.mutant, {}))
     stage.expect("updated", f"{primary} is still the primary", lambda: stage.roles()[0] == primary)
+    # site leaves the backup host at the previous release.
+    archive.catch_up(servers)
+    stage.expect_warning(_WARNING)
+    stage.expect("reported", "the backup host, by the playbook status", lambda: _WARNING in status())
+    stage.playbooks.run("backup")
     stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
     with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
         stage.expect_warning(_WARNING)
     stage.expect("updated", "by the manager", lambda: _WARNING not in json.dumps(stage.manager.status()), WITHIN)
     with stage.writing():
         stage.fail_over()
+    archive.catch_up(servers)
+    verification = stage.playbooks.attempt("restore_verification")
+    stage.expect("verified", f"{backup}, of the previous release", lambda: not (verification.status or archive.gaps()))
