@@ -313,7 +313,12 @@ class RestoreJob:
         full, start = self.plan.full, self._request.timeouts.start
         physical = full.method in manifest.PHYSICAL
         if physical:
-            self._backup.unpack(full.files, self._copy.directory)
+            try:
+                self._backup.unpack(full.files, self._copy.directory)
+            except (HaError, OSError):
+                # A file is verified once it is written. mysqld could be started on the damaged ones.
+                shutil.rmtree(self._copy.data, ignore_errors=True)
+                raise
         else:
             server.initialise()
         self._on_progress("starting a server on the copy")
