@@ -43,9 +43,9 @@ MUTANTS: Mapping[str, Mutant] = {
         "seeded", "backup.coverage._History.path", lambda history, _held, first: range(first, len(history.files))
     ),
     "ends_at_restart": Mutant("upgrade", "backup.coverage._History.path", lambda _history, _held, number: [number]),
-    "unchecked": Mutant("flipped_bit", "restore.backup_files.BackupFiles.check", mock.Mock()),
+    "unchecked": Mutant("flipped_bit", "restore.backup_files.BackupFiles._require", mock.Mock()),
     "half_counts": Mutant("killed", "restore.instance.RestoredCopy.metadata", _metadata_too_soon),
-    "room_unasked": Mutant("disk_small", "restore.steps.shutil.disk_usage", lambda _path: mock.Mock(free=1 << 50)),
+    "room_unasked": Mutant("disk_small", "backup.disk_space.DiskSpace.free", lambda _space: 1 << 50),
     "mydumper_believed": Mutant("odd", "backup.full.fallback_dump.COLUMNS_LOST_BY_MYDUMPER", "FALSE"),
 }
 

@@ -31,7 +31,7 @@ TITLES = {
     "schema_rows": "Every member has exactly the rows from before the DROP",
     "schema_definitions": "Every member has exactly the definitions and grants from before the DROP",
     "exact": "The copy has exactly the transactions committed up to the target",
-    "refused": "An impossible restore is refused before any data is loaded",
+    "refused": "An impossible restore is refused, and leaves no data directory",
     "foretold": "The plan lists later transactions that follow a skipped one",
     "same": "Every table, view and stored program is unchanged or reported as inexact",
     "apart": "The copy listens on no port, does not replicate, and runs no event",

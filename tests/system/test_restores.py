@@ -23,8 +23,13 @@ def run_drill(*arguments):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_case_passes_and_detects_its_mutant(case):
+@pytest.mark.repeats_drill
+def test_case_passes(case):
     assert not run_drill(case)["reasons"]
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_case_detects_its_mutant(case):
     (mutant,) = (name for name, each in MUTANTS.items() if each.case == case)
     reasons = run_drill("--mutant", mutant)["reasons"]
     assert reasons and "Traceback" not in str(reasons)
