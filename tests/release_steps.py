@@ -36,6 +36,7 @@ _FEATURES = {
 }
 """The first of these words in the path of a test decides its row."""
 _HISTORIES = "tests/unit/simulation/test_histories.py"
+_TOPOLOGIES = "tests/system/test_topologies.py"
 _ONLY_DRILLS = "test_lifecycle_drills.py"
 _LABS = {"test_awx_jobs.py": ("LAB_DB_HOSTS=4",)}
 _UPGRADE = ("LAB_MYSQLD=8.0", "LAB_NEXT_MYSQLD=8.4")
@@ -88,6 +89,9 @@ def _long_tests() -> Iterator[Step]:
                 yield Step(
                     _feature(path), ("test-long", f"TESTS={path}::test_hundred_thousand_generated_histories[{first}]")
                 )
+        elif path == _TOPOLOGIES:
+            for layout, row in (("SemiSync", DEPLOYMENT), ("Witnesses", registry.WITNESSES), ("Group", registry.GROUP)):
+                yield Step(row, ("test-long", f"TESTS={path}::Test{layout}"), path)
         elif "pytest.mark.long" in file.read_text() and file.name != _ONLY_DRILLS:
             arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
             group = path if file.parent.name == "system" else ""

@@ -3,7 +3,7 @@
 
 Each topology is deployed on spare hosts of its own, so the lab's cluster is not changed. The cases build on each other
 in the order in which they are defined. Semi-sync runs twice: without witnesses, and with sidecars and a witness host.
-``-k semi_sync``, ``-k witnesses`` or ``-k innodb_cluster-`` selects one of the three.
+Each of the three is a class, and a step of the release check.
 """
 
 from __future__ import annotations
@@ -417,22 +417,32 @@ def restore_cluster(stage):
 CASES["dissolve_cluster"] = None
 
 
-@pytest.fixture(scope="module", params=[GROUP, SEMI_SYNC, WITNESSES])
+@pytest.fixture(scope="class")
 def stage(request, tmp_path_factory):
-    made = Stage(request.param, tmp_path_factory.mktemp(request.param))
+    assert sorted(CASES) == PLAYBOOKS, "every playbook needs a case"
+    made = Stage(request.cls.layout, tmp_path_factory.mktemp(request.cls.layout))
     yield made
     made.cluster.remove()
 
 
-def test_every_playbook_has_a_case():
-    assert sorted(CASES) == PLAYBOOKS
+class EveryPlaybook:
+    @pytest.mark.parametrize("playbook", CASES)
+    def test_playbook_works_or_refuses(self, stage, playbook):
+        if playbook in REFUSED[stage.topology]:
+            done = stage.attempt(playbook)
+            check_refusal(stage.topology, playbook, done.status, done.output)
+        else:
+            CASES[playbook](stage)
+        stage.wait_until_healthy()
 
 
-@pytest.mark.parametrize("playbook", CASES)
-def test_playbook_works_or_refuses(stage, playbook):
-    if playbook in REFUSED[stage.topology]:
-        done = stage.attempt(playbook)
-        check_refusal(stage.topology, playbook, done.status, done.output)
-    else:
-        CASES[playbook](stage)
-    stage.wait_until_healthy()
+class TestGroup(EveryPlaybook):
+    layout = GROUP
+
+
+class TestSemiSync(EveryPlaybook):
+    layout = SEMI_SYNC
+
+
+class TestWitnesses(EveryPlaybook):
+    layout = WITNESSES
