@@ -56,10 +56,13 @@ def under_load(stage: Stage) -> None:
     ):
         stage.playbooks.run("site", **MUTANTS.get(stage.mutant, {}))
     stage.expect("updated", f"{primary} is still the primary", lambda: stage.roles()[0] == primary)
-    # site leaves the backup host at the previous release.
     archive.catch_up(servers)
-    stage.expect_warning(_WARNING)
-    stage.expect("reported", "the backup host, by the playbook status", lambda: _WARNING in status())
+    after = status()
+    stage.expect("updated", "on every member", lambda: not any(f"{name} (0.1.0)" in after for name in stage.names))
+    # site leaves the backup host at the previous release.
+    only_backup_host = f"services on {stage.cluster.hosts.lab.where.host(HOST)} {_WARNING}"
+    stage.expect_warning(only_backup_host)
+    stage.expect("reported", "the backup host, by the playbook status", lambda: only_backup_host in after)
     stage.playbooks.run("backup")
     stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
     with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
