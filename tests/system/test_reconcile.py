@@ -37,6 +37,7 @@ def test_finds_exactly_the_injected_differences() -> None:
 
 
 @pytest.mark.parametrize("case", [case for case in CASES if case != "planted"])
+@pytest.mark.repeats_drill
 def test_case(case: str) -> None:
     code, report = run_drill(case, *SHORT)
     assert code == 0 and report["verdict"] == "pass", report["reasons"]

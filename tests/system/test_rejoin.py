@@ -36,6 +36,7 @@ def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
     ],
     ids=lambda arguments: arguments[0],
 )
+@pytest.mark.repeats_drill
 def test_all_servers_have_identical_data_after_rejoin(arguments: tuple[str, ...]) -> None:
     code, report = run_drill(*arguments)
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
