@@ -28,8 +28,12 @@ def start_engine(args: argparse.Namespace, conf: config.Config) -> int:
     return 0
 
 
+def _with_companions(conf: config.Config) -> list[config.Config]:
+    return [*(conf.companion(kind) for kind in config.COMPANIONS), conf]
+
+
 def down(args: argparse.Namespace, conf: config.Config) -> int:
-    labs = [*(conf.companion(kind) for kind in config.COMPANIONS), conf]
+    labs = _with_companions(conf)
     client = engine.connect()
     if client is None:
         # No lab host runs without the engine, but their containers and volumes would remain.
@@ -65,7 +69,8 @@ def status(args: argparse.Namespace, conf: config.Config) -> int:
 
 def logs(args: argparse.Namespace, conf: config.Config) -> int:
     command = ["journalctl", "--output=short-precise", "--unit=mysql", "--unit=lossless-*"]
-    for host in hosts.containers(engine.require(), conf):
+    client = engine.require()
+    for host in (each for lab in _with_companions(conf) for each in hosts.containers(client, lab)):
         print(f"=== {host.name}: {host.status}")
         if host.status == "running":
             print(hosts.execute(host, command, check=False))
