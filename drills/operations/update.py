@@ -63,10 +63,12 @@ def under_load(stage: Stage) -> None:
     only_backup_host = f"services on {stage.cluster.hosts.lab.where.host(HOST)} {_WARNING}"
     stage.expect_warning(only_backup_host)
     stage.expect("reported", "the backup host, by the playbook status", lambda: only_backup_host in after)
+    # While the manager has a warning, it surveys every 30 s. Without one, the next survey can be five minutes away.
+    with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
+        for name in stage.names:
+            stage.expect_warning(f"{name} (0.1.0)")
     stage.playbooks.run("backup")
     stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
-    with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
-        stage.expect_warning(_WARNING)
     stage.expect("updated", "by the manager", lambda: _WARNING not in json.dumps(stage.manager.status()), WITHIN)
     with stage.writing():
         stage.fail_over()
