@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from drills.operations.stage import SCHEMA, Stage
+from harness import manager
 from harness.hosts import KILLED
 
 _EVENTS = f"""SELECT GROUP_CONCAT(EVENT_NAME, '=', STATUS ORDER BY EVENT_NAME) FROM information_schema.EVENTS
@@ -55,6 +56,9 @@ def warnings(stage: Stage) -> None:
         " GRANT drill_dba TO drill_app"
     )
     try:
+        # The manager surveys when it starts. Otherwise its next survey could be five minutes away.
+        stage.cluster.hosts.run(manager.CONTROL_HOST, "systemctl", "restart", manager.UNIT)
+        stage.whole()
         stage.expect_warning(f"{SCHEMA}.cache (MyISAM)")
         stage.expect_warning("fencing does not stop drill_app@%")
     finally:
