@@ -17,7 +17,8 @@ import pytest
 from .scratch import HEALTH_PORT, WRITE_PORT, eventually
 
 LEASE = 1.5
-RESET = r"2013(?!.*timed out)"
+RESET = r"^\((2006|2013),(?!.*timed out)"
+"""2006 if the reset precedes the statement, as when it answers the client's delayed TCP acknowledgement."""
 FIREWALL = """table inet owner {{
     chain input {{
         type filter hook input priority 10; policy accept;
@@ -45,7 +46,7 @@ def accepts(address, port=WRITE_PORT):
     try:
         connect(address, port).close()
     except pymysql.OperationalError as error:
-        assert "refused" in str(error) or error.args[0] == 2013, error
+        assert "refused" in str(error) or error.args[0] in (2006, 2013), error
         return False
     return True
 
@@ -130,7 +131,7 @@ def test_ruleset_flush_ends_connections_even_if_another_table_keeps_nat_active(s
     db1.signal("STOP", "keeper")
     db1.run("nft", "-f", "-", stdin=f"flush ruleset\n{OTHER_NAT}")
     assert not accepts(db1.address)
-    with pytest.raises(pymysql.OperationalError, match="2013"):
+    with pytest.raises(pymysql.OperationalError, match=RESET):
         query(idle)
     with pytest.raises(pymysql.OperationalError, match="2013"):
         waiting._read_query_result()
