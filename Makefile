@@ -180,9 +180,9 @@ test: lab-up ## run everything except the long suites (test-long, drills, molecu
 
 .PHONY: test-long
 # A deployed cluster takes a third of a core even when idle, so only the tests that use it get one.
-OWN_SERVERS := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts newcomer routed distance_drills,tests/system/test_$(name)%)
-ON_SERVERS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
-test-long: $(if $(filter-out $(OWN_SERVERS),$(ON_SERVERS)),deployed,$(if $(ON_SERVERS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
+WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts newcomer routed distance_drills,tests/system/test_$(name)%)
+LAB_TESTS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
+test-long: $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
 	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)
 
 .PHONY: release-check

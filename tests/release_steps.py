@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -90,8 +91,8 @@ def _long_tests() -> Iterator[Step]:
                     _feature(path), ("test-long", f"TESTS={path}::test_hundred_thousand_generated_histories[{first}]")
                 )
         elif path == _TOPOLOGIES:
-            for layout, row in (("SemiSync", DEPLOYMENT), ("Witnesses", registry.WITNESSES), ("Group", registry.GROUP)):
-                yield Step(row, ("test-long", f"TESTS={path}::Test{layout}"), path)
+            for name in re.findall(r"(?m)^(?:class|def) ([Tt]est\w+)", file.read_text()):
+                yield Step(_feature(name.lower()), ("test-long", f"TESTS={path}::{name}"), path)
         elif "pytest.mark.long" in file.read_text() and file.name != _ONLY_DRILLS:
             arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
             group = path if file.parent.name == "system" else ""
