@@ -10,12 +10,16 @@ from ..version import VERSION
 from .pool import Pool
 from .session import PROGRAM, VERSION_ATTRIBUTE
 
-# 0.1.0 sends no version. The server marks attributes that it had to cut.
+# 0.1.0 sends no version. The server marks attributes that it had to cut. The second part finds a MysqlCliSession.
 _SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
         COALESCE(MAX(IF(a.ATTR_NAME = '{VERSION_ATTRIBUTE}', a.ATTR_VALUE, NULL)), '0.1.0') AS version
     FROM performance_schema.session_connect_attrs a JOIN performance_schema.threads t USING (PROCESSLIST_ID)
     WHERE a.ATTR_NAME IN ('program_name', '{VERSION_ATTRIBUTE}', '_truncated') GROUP BY a.PROCESSLIST_ID
-    HAVING MAX(a.ATTR_VALUE LIKE '{PROGRAM}%') AND NOT MAX(a.ATTR_NAME = '_truncated')"""
+    HAVING MAX(a.ATTR_VALUE LIKE '{PROGRAM}%') AND NOT MAX(a.ATTR_NAME = '_truncated')
+    UNION SELECT t.PROCESSLIST_HOST, COALESCE(REGEXP_SUBSTR(s.SQL_TEXT, '(?<='').+(?='')'), '0.1.0')
+    FROM performance_schema.session_connect_attrs a JOIN performance_schema.threads t USING (PROCESSLIST_ID)
+    JOIN performance_schema.events_statements_current s USING (THREAD_ID) WHERE a.ATTR_NAME = 'program_name'
+        AND a.ATTR_VALUE = 'mysql' AND s.SQL_TEXT REGEXP '^SELECT [^ ]+ AS end_[0-9a-f]{{16}}$'"""
 
 
 def warnings(pool: Pool, servers: Iterable[str], *, within: float) -> list[str]:

@@ -3,14 +3,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import signal
 import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import IO, Any
 
+import pymysql
 import pytest
 import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import service_versions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import Pool
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.version import VERSION
 from containers import WITHOUT_SYNC
 from test_binlog_stream import ACCOUNT, PASSWORD, USER, assert_the_same, until_has, writing
 from waiting import eventually
@@ -82,6 +87,31 @@ def test_archive_matches_source_after_client_or_archiver_is_killed(fresh: Any, h
     assert [each["reason"] for each in service.entries("epoch")] == ["start"]
     assert service.status()["engine"] == "mysqlbinlog"
     assert assert_the_same(service, server) >= 3
+
+
+def test_status_names_an_archiver_of_another_version(fresh, host, tmp_path, monkeypatch):
+    cluster = fresh(1)
+    (server,) = cluster.servers
+    server.sql(*WRITABLE, *ACCOUNT[:2])
+    address = scratch.docker("exec", host, "hostname", "-i").split()[-1]
+
+    def warnings():
+        with contextlib.closing(Pool(cluster.members(), cluster.login)) as pool:
+            return " ".join(service_versions.warnings(pool, [server.name], within=20))
+
+    with Contained(host, tmp_path, [server]) as service:
+        eventually(lambda: service.status().get("state") == "streaming")
+        assert warnings() == ""
+        with monkeypatch.context() as later:
+            later.setattr(service_versions, "VERSION", "99.0.0")
+            eventually(lambda: f"{address} ({VERSION})" in warnings())
+    login = {"user": USER, "password": PASSWORD, "ssl": server.farm.tls}
+    with pymysql.connect(host=server.address, program_name="mysql", **login) as client:
+        for unrelated in (b"SELECT 1 AS end_of_reporting_day", b"SELECT _binary'\xff\xfe' AS bytes"):
+            client.query(unrelated)
+            assert warnings() == ""
+        client.query("SELECT 1 AS end_0123456789abcdef")
+        assert "(0.1.0) are not of version" in warnings()
 
 
 def assert_no_secret(host: str) -> None:

@@ -48,8 +48,8 @@ def _mysql(server: Path) -> None:
             continue
         asked, statement = statement, ""
         rows: Any = next((rows for words, rows in _answers(server).items() if words in asked), [])
-        if asked.startswith("SELECT 1 AS "):
-            rows = [{asked.split()[-1].rstrip(";"): "1"}]
+        if " AS end_" in asked:
+            rows = [{asked.split()[-1].rstrip(";"): asked.split()[1].strip("'")}]
         if isinstance(rows, str):
             sys.exit(f"ERROR {rows}")
         for row in rows[:1]:

@@ -19,6 +19,7 @@ from ...server import dialect
 from ...server.session import ConnectFailed, Login, Row, StatementFailed
 from ...server.state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, TLS_FAILED, Member
 from ...sql_text import string_literal
+from ...version import VERSION
 from ..programs import environment, find, option_file, version_in
 
 _INSTALL_HINT = "The package is mysql-server-core on Debian and Ubuntu, mysql on RHEL; its service is not needed."
@@ -130,7 +131,8 @@ class MysqlCliSession:
         """
         if values:
             sql %= tuple(map(string_literal, values))
-        lines = self._answer(f"{sql};\nSELECT 1 AS {self._end.decode()};\n".encode(), within)
+        # mysql cannot send our connection attributes, so service_versions reads the version from this end marker.
+        lines = self._answer(f"{sql};\nSELECT '{VERSION}' AS {self._end.decode()};\n".encode(), within)
         if not lines:
             return []
         names = lines[0].decode().split("\t")
@@ -146,7 +148,7 @@ class MysqlCliSession:
             stdin_pipe.flush()
         poll, deadline, output = select.poll(), time.monotonic() + within, b""
         poll.register(stdout_pipe, select.POLLIN)
-        marked = self._end + b"\n1\n"
+        marked = self._end + f"\n{VERSION}\n".encode()
         while not output.endswith(marked):
             left = deadline - time.monotonic()
             if left <= 0 or not poll.poll(left * 1000):
