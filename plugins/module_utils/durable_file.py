@@ -137,6 +137,15 @@ def lock_file(path: str, *, mode: int = 0o600) -> int:
     return handle
 
 
+def is_locked(handle: int) -> bool:
+    """Return whether the file is locked exclusively. If not, this handle holds a shared lock until it is closed."""
+    try:
+        fcntl.flock(handle, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
+    return False
+
+
 def set_permissions(handle: int, mode: int, group: Optional[int]) -> None:
     """Set the mode and group of a file or directory that this process owns.
 

@@ -143,8 +143,4 @@ def _files(directory: str) -> list[str]:
 
 def _text_if_locked(path: str) -> Optional[bytes]:
     with open(durable_file.open_file(path, os.O_RDONLY), "rb") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return file.read(_SIZE)
-    return None
+        return file.read(_SIZE) if durable_file.is_locked(file.fileno()) else None

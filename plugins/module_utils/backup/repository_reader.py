@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 import time
@@ -241,11 +240,7 @@ def _manifest(path: str) -> manifest.Manifest:
 
 def _schedule(path: str) -> Optional[schedule.Failed]:
     handle = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-    at_work = False
-    try:
-        fcntl.flock(handle, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        at_work = True
+    at_work = durable_file.is_locked(handle)
     lines = durable_file.read_complete_lines(handle)
     found = schedule.current_failure(schedule.schedule_of(os.path.basename(path)), lines, at_work=at_work)
     if found is not None:

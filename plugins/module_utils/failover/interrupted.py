@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import time
 from typing import Callable, Optional
@@ -87,9 +86,6 @@ def _lock_is_held(path: str) -> bool:
     except OSError as error:
         raise journal.unreadable(path, error) from error
     try:
-        fcntl.flock(handle, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return True
+        return durable_file.is_locked(handle)
     finally:
         os.close(handle)
-    return False
