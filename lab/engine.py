@@ -45,13 +45,18 @@ def require() -> DockerClient:
 
 
 @contextlib.contextmanager
-def machine_lock(name: str) -> Iterator[None]:
+def machine_lock(name: str, mode: int = fcntl.LOCK_EX) -> Iterator[None]:
     """Hold the named lock, which all labs on this machine share."""
     directory = RUN_DIR if os.geteuid() == 0 else Path(f"/tmp/mysql-ha-lab-{os.getuid()}")
     directory.mkdir(parents=True, exist_ok=True)
     with (directory / f"{name}.lock").open("w") as handle:
-        fcntl.flock(handle, fcntl.LOCK_EX)
+        fcntl.flock(handle, mode)
         yield
+
+
+def in_use() -> contextlib.AbstractContextManager[None]:
+    """Keep other labs from stopping the engine while this one has no container yet."""
+    return machine_lock("use", fcntl.LOCK_SH)
 
 
 def ensure() -> DockerClient:
@@ -139,7 +144,11 @@ def stop_ours() -> None:
     """Stop the engine if a lab started it and it is no longer in use."""
     if os.geteuid() != 0:
         return
-    with machine_lock("engine"):
+    with (
+        contextlib.suppress(BlockingIOError),
+        machine_lock("use", fcntl.LOCK_EX | fcntl.LOCK_NB),
+        machine_lock("engine"),
+    ):
         pid = started_by_lab()
         if pid is None:
             return

@@ -11,10 +11,11 @@ from lab.progress import log_progress
 def up(conf: Config) -> None:
     if conf.distance:
         links.parse(conf.distance)
-    client = engine.ensure()
-    collection_tree.ensure()
-    conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
-    hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
+    with engine.in_use():
+        client = engine.ensure()
+        collection_tree.ensure()
+        conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
+        hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
     wanted = conf.distance or distance.current(conf)
     if conf.distance or wanted != links.NONE:
         distance.apply(conf, faults.open_lab(conf).where, wanted)

@@ -270,9 +270,13 @@ def fake_dockerd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[su
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
-def test_the_engine_that_a_lab_started_is_stopped(fake_dockerd: subprocess.Popen[bytes], tmp_path: Path) -> None:
+def test_engine_that_a_lab_started_is_stopped_unless_another_lab_is_starting(
+    fake_dockerd: subprocess.Popen[bytes], tmp_path: Path
+) -> None:
     began = Path(f"/proc/{fake_dockerd.pid}/stat").read_text().rpartition(")")[2].split()[19]
     (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} {began}\n")
+    with engine.in_use():
+        engine.stop_ours()
     assert engine.started_by_lab() == fake_dockerd.pid
     engine.stop_ours()
     assert engine.started_by_lab() is None
