@@ -40,6 +40,7 @@ releases:
         - A promotion or migration enabled scheduled events that were disabled. A failed cutover could leave the source read-only.
         - The status stayed OK while a replica lagged or servers rejected connections, and said "survived without loss" while
           no proof was possible. A switchover's outage included its preparation.
+        - A stalled TLS handshake, or a high connection rate, kept a new certificate from reaching the admin interface.
         - A replaced CA did not reach the backup host, which stopped archiving. Retention could make the start of a timeline
           unrestorable by time.
         - With thousands of tables, the catalogue timed out, consistency checks took quadratic time, and a finished clone

@@ -13,7 +13,12 @@ from harness.manager import APPLICATION_HOST
 
 MUTANTS = {
     "never_loaded": Mutant(
-        "certificates", "renewed", keeper.UNIT, "certificates/renewal.py", "reload_tls(session, within=_WITHIN)", "pass"
+        "certificates",
+        "renewed",
+        keeper.UNIT,
+        "certificates/renewal.py",
+        "reload_tls(session, connect, within=_WITHIN)",
+        "pass",
     )
 }
 _LIFETIME, _RENEW_BEFORE, _DAY = 60, 45, 86400

@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import dataclasses
+import functools
 import json
 import socket
 import subprocess
@@ -19,8 +20,8 @@ from typing import Optional, Sequence
 from .. import durable_file
 from ..errors import HaError
 from ..housekeeping import facts
-from ..server.local import reload_tls
 from ..server.session import Login, Session
+from ..server.tls_reload import reload_tls
 from ..service_log import ERROR, INFO, log
 from . import openssl
 from .authority import refused
@@ -79,9 +80,10 @@ def renew(directory: Path, settings: Settings) -> None:
 def _load(directory: Path, unix_socket: str) -> None:
     """Let mysqld load the file, also if an earlier run failed to."""
     login = Login("root", unix_socket=unix_socket)
-    with contextlib.closing(Session.connect("this server", "localhost", 0, login, within=_WITHIN)) as session:
+    connect = functools.partial(Session.connect, "this server", "localhost", 0, login, within=_WITHIN)
+    with contextlib.closing(connect()) as session:
         if facts.certificates(session).get("server") != openssl.expiry((directory / "cert.pem").read_text("ascii")):
-            reload_tls(session, within=_WITHIN)
+            reload_tls(session, connect, within=_WITHIN)
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:

@@ -23,7 +23,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from . import account_change, keyring, local_account, restart_loop
+from . import account_change, keyring, local_account, restart_loop, tls_reload
 from .deadline import Deadline
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
@@ -224,15 +224,6 @@ def online(session: Session, *, within: float) -> dict[str, Any]:
     return {"online": True}
 
 
-def reload_tls(session: Session, *, within: float) -> dict[str, Any]:
-    """Reload the certificate files for new connections. Open connections are not affected."""
-    session.execute("ALTER INSTANCE RELOAD TLS", within=within)
-    # An adopted server has no certificate for the admin interface before its first restart, and would raise error 3888.
-    if session.one("SELECT @@GLOBAL.admin_ssl_cert AS certificate", within=within)["certificate"]:
-        session.execute("ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin", within=within)
-    return {"reloaded": True}
-
-
 def _connect(login: Login, timeout: float) -> Session:
     """Connect to the server, retrying while it starts."""
     return Deadline(timeout).retry(
@@ -280,7 +271,8 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         elif args.command == "online":
             answer = online(session, within=args.within)
         else:
-            answer = reload_tls(session, within=args.within)
+            tls_reload.reload_tls(session, lambda: _connect(login, 0.0), within=args.within)
+            answer = {"reloaded": True}
     except HaError as error:
         _print_json(error.as_result())
         return 1

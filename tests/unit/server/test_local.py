@@ -12,7 +12,8 @@ from unittest import mock
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local, tls_reload
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Receiver, SemiSync, ServerState
 
 STATE = ServerState(
@@ -94,10 +95,19 @@ def test_role_and_serving_flag(state: ServerState, changes: dict[str, Any], role
 
 @pytest.mark.parametrize(("certificate", "reloads"), [("/tls/cert.pem", 2), ("", 1), (None, 1)])
 def test_admin_channel_is_reloaded_only_if_it_has_a_certificate(certificate: str | None, reloads: int) -> None:
-    session = mock.Mock(**{"one.return_value": {"certificate": certificate}})
-    local.reload_tls(session, within=1.0)
-    statements = ["ALTER INSTANCE RELOAD TLS", "ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin"]
+    session = mock.Mock(
+        **{"one.return_value": {"admin_certificate": certificate, "timeout": 1}, "query.return_value": []}
+    )
+    tls_reload.reload_tls(session, lambda: session, within=1.0)
+    statements = [f"ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_{channel}" for channel in ("main", "admin")]
     assert [call.args[0] for call in session.execute.call_args_list] == statements[:reloads]
+
+
+def test_reload_that_times_out_without_a_handshake_fails() -> None:
+    session = mock.Mock(**{"one.return_value": {"admin_certificate": "", "timeout": 1}, "query.return_value": []})
+    session.execute.side_effect = StatementFailed("deadline_exceeded", "no response")
+    with pytest.raises(StatementFailed):
+        tls_reload.reload_tls(session, lambda: session, within=1.0)
 
 
 @pytest.mark.parametrize(

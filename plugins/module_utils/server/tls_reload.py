@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Let mysqld load its certificate files. Established connections are not affected.
+
+ALTER INSTANCE RELOAD TLS takes effect at once, but returns only when no client is in its TLS handshake. That can be
+never: mysqld does not time out a handshake whose client has vanished, and those of a busy server overlap.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from typing import Callable
+
+from . import client_sessions
+from .deadline import Deadline
+from .session import Session, StatementFailed
+
+_SETTINGS = "SELECT @@GLOBAL.admin_ssl_cert AS admin_certificate, @@GLOBAL.connect_timeout AS timeout"
+_HANDSHAKES = """SELECT PROCESSLIST_ID AS id FROM performance_schema.threads
+    WHERE NAME = 'thread/sql/one_connection' AND PROCESSLIST_USER IS NULL AND PROCESSLIST_ID IS NOT NULL"""
+
+
+def reload_tls(session: Session, connect: Callable[[], Session], *, within: float) -> None:
+    """Reload each channel on a connection of its own, because a timeout closes it."""
+
+    def handshakes() -> set[int]:
+        return {int(row["id"]) for row in session.query(_HANDSHAKES, within=within)}
+
+    settings, begun = session.one(_SETTINGS, within=within), handshakes()
+    deadline = Deadline(min(float(settings["timeout"]), within))
+    for stalled in deadline.wait_until(lambda: begun & handshakes(), 0.1, lambda left: not left):
+        client_sessions.end(session, stalled, within=within)
+    # An adopted server has no certificate for the admin interface before its first restart, and would raise error 3888.
+    for channel in ("mysql_main", "mysql_admin") if settings["admin_certificate"] else ("mysql_main",):
+        with contextlib.closing(connect()) as reloading:
+            try:
+                reloading.execute(f"ALTER INSTANCE RELOAD TLS FOR CHANNEL {channel}", within=within)
+            except StatementFailed as error:
+                if error.code != "deadline_exceeded" or not handshakes():
+                    raise
