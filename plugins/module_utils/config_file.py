@@ -132,11 +132,11 @@ class Document:
                 raise self.invalid((*place, key), f"{key} is empty")
         return {**{key: default for key, (_kind, default) in optional.items()}, **value}
 
-    def members(
-        self, entries: Sequence[Any], required: Mapping[str, Kind], optional: Mapping[str, tuple[Kind, Any]]
-    ) -> list[dict[str, Any]]:
+    def members(self, entries: Sequence[Any], optional: Mapping[str, tuple[Kind, Any]]) -> list[dict[str, Any]]:
         """Validate each entry under ``members`` with ``fields``, and check that the names are unique."""
-        found = [self.fields(entry, ("members", number), required, optional) for number, entry in enumerate(entries)]
+        if not entries:
+            raise self.invalid(("members",), "members is empty")
+        found = [self.fields(each, ("members", index), MEMBER_REQUIRED, optional) for index, each in enumerate(entries)]
         if len({each["name"] for each in found}) != len(found):
             raise self.invalid(("members",), "two members have the same name")
         return found

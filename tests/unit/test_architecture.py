@@ -99,6 +99,7 @@ PLANNERS = frozenset(
 
 # Pure names that a pure file may import from an impure module: (pure file, module): names.
 PURE_IMPORTS = {
+    ("backup/full/plan.py", "backup/programs.py"): "Program",
     ("rejoin/plan.py", "binlog/tail.py"): "Tail",
     ("rejoin/plan.py", "binlog/transactions.py"): "Transaction",
     ("rejoin/evidence.py", "binlog/tail.py"): "Tail",

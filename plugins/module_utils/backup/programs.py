@@ -18,7 +18,7 @@ _STANDARD_PATH = "/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin:/bin:/sbin"
 _VERSION_WITHIN = 20.0
 
 
-class Found(NamedTuple):
+class Program(NamedTuple):
     """``path``: empty if the program is not installed; ``version``: the version that it reports.
 
     ``error``: why it cannot be run, or empty.
@@ -36,17 +36,17 @@ def find(name: str) -> str:
     return os.path.realpath(path) if os.path.basename(path) == "mysqld" else path
 
 
-def program_of(name: str, given: str) -> Found:
+def program_of(name: str, given: str) -> Program:
     path = find(given or name)
     if not path:
-        return Found()
+        return Program()
     # Without --no-defaults, mysqld would read the option files of a server on this host.
     command = [path, "--no-defaults", "--version"] if name.startswith("mysql") else [path, "--version"]
     done = commands.run(command, timeout=_VERSION_WITHIN)
     version = "" if done.error else version_in(done.stdout + done.stderr)
     if done.rc and not version:
-        return Found(path, error=getattr(done.error, "strerror", "") or done.cause[-300:])
-    return Found(path, version)
+        return Program(path, error=getattr(done.error, "strerror", "") or done.cause[-300:])
+    return Program(path, version)
 
 
 def version_in(output: str) -> str:

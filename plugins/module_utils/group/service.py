@@ -12,7 +12,7 @@ import sys
 import threading
 from typing import Optional, Sequence
 
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, read_private
+from ..config_file import MEMBER_OPTIONAL, NUMBER, Document, read_private
 from ..errors import HaError
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
@@ -41,7 +41,7 @@ def parse(text: str, path: str) -> Config:
     """:raises HaError: ``config_invalid``."""
     document = Document(text, path, _HOW)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
-    members = [Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL)]
+    members = [Member(**each) for each in document.members(values["members"], MEMBER_OPTIONAL)]
     if values["name"] not in {each.name for each in members}:
         raise document.invalid(("name",), f"{values['name']} is not among the members")
     login = Login(values["user"], values["password"], ca=values["ca"])

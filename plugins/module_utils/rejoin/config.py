@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Mapping, Optional
 
 from .. import relay_log_report
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, read_private
+from ..config_file import MEMBER_OPTIONAL, NUMBER, Document, Kind, read_private
 from ..server.session import CloneLogin, Login
 from ..server.state import Member
 from . import record
@@ -103,7 +103,7 @@ def parse(text: str, path: str = PATH) -> Config:
     """Parse the configuration text. Pure. Raises like ``load``; the errors never quote a value."""
     document = Document(text, path, "Correct the variables of the role lossless.mysql_ha.server and run it again.")
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
-    members = [Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL)]
+    members = [Member(**each) for each in document.members(values["members"], MEMBER_OPTIONAL)]
     if values["name"] not in [member.name for member in members]:
         raise document.invalid(("name",), "this server is not listed in members")
     for key in ("patience", "settle"):

@@ -7,7 +7,6 @@ have started, and the server is not registered before it has been compared with 
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import json
 import os
@@ -79,15 +78,18 @@ def write(record: Record, directory: str = DIRECTORY) -> None:
 
     :raises HaError: ``record_unwritable``.
     """
-    path = os.path.join(directory, NAME)
+    write_json(directory, NAME, dataclasses.asdict(record), "The binlog was not truncated.")
+
+
+def write_json(directory: str, name: str, values: object, consequence: str) -> None:
+    path = os.path.join(directory, name)
     try:
         durable_file.make_directory(directory)
-        with contextlib.closing(durable_file.replace(path, json.dumps(dataclasses.asdict(record)) + "\n")):
-            pass
+        durable_file.replace(path, json.dumps(values) + "\n").close()
     except OSError as error:
         raise HaError(
             "record_unwritable",
             f"cannot write {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Free disk space on that file system. The binlog was not truncated.",
+            next_step=f"Free disk space on that file system. {consequence}",
         ) from error

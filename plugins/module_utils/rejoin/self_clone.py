@@ -30,6 +30,7 @@ from ..topology.observe import Members
 from . import errant, peers
 from .announce import announce
 from .config import Config
+from .record import write_json
 from .verdict import Replica
 
 NAME, COMPLETED_NAME = "clone.json", "cloned.json"
@@ -212,17 +213,7 @@ def read(directory: str, server_uuid: str, name: str = NAME) -> Optional[Attempt
 
 def write(directory: str, attempt: Attempt, name: str = NAME) -> None:
     """:raises HaError: ``record_unwritable``."""
-    path = os.path.join(directory, name)
-    try:
-        durable_file.make_directory(directory)
-        durable_file.replace(path, json.dumps(dataclasses.asdict(attempt)) + "\n").close()
-    except OSError as error:
-        raise HaError(
-            "record_unwritable",
-            f"cannot write {path}: {error.strerror or error}",
-            evidence={"path": path, "errno": error.errno},
-            next_step="Free disk space on that file system. The clone was not started.",
-        ) from error
+    write_json(directory, name, dataclasses.asdict(attempt), "The clone was not started.")
 
 
 def forget(directory: str) -> None:

@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Mapping
 
 from ..backup.file_codec import read_key
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
+from ..config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from ..consistency.business import assertions
 from ..consistency.config import parse_limits
 from ..consistency.report.files import ReportDestination
@@ -71,9 +71,7 @@ def load(path: str) -> Config:
     for key, least, most in (("server_id", 1, 4294967295), ("workers", 0, 1024)):
         if not least <= values[key] <= most:
             raise document.invalid((key,), f"{key} must be between {least} and {most}")
-    members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL))
-    if not members:
-        raise document.invalid(("members",), "members is empty")
+    members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_OPTIONAL))
     choices = (PRIMARY, REPLICA, *(each.name for each in members if not each.replication_delay))
     if values["compare_with"] not in choices:
         raise document.invalid(("compare_with",), f"compare_with must be one of {', '.join(choices)}")

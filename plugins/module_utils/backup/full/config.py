@@ -9,7 +9,7 @@ import re
 from typing import Any, Mapping
 
 from ...clone.copy import Throttle
-from ...config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
+from ...config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
 from ..file_codec import read_key
@@ -67,9 +67,7 @@ def load(path: str) -> Config:
     for key, minimum in {"threads": 1, "workers": 0, "tries": 1, "data_bandwidth": 0, "network_bandwidth": 0}.items():
         if values[key] < minimum:
             raise document.invalid((key,), f"{key} must be at least {minimum}")
-    members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL))
-    if not members:
-        raise document.invalid(("members",), "members is empty")
+    members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_OPTIONAL))
     request = Request(
         values["directory"],
         values["cluster"],

@@ -17,6 +17,7 @@ from ...server.state import ON, Observation, ServerState
 from ...topology.diagnose import errant, primary_of_record
 from ...units import format_free_space, format_size
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP
+from ..programs import Program
 from . import mydumper_release
 
 MYSQLPUMP = "mysqlpump"
@@ -32,18 +33,6 @@ SET_KEY = "Set mysql_ha_backup_key and backup_key_file, and run the playbook bac
 PRIMARY_UNKNOWN = "the primary is unknown or unreachable: the source's replication lag is unknown"
 BUSY = 16
 """A primary with more running statements than this is not chosen as the source."""
-
-
-@dataclasses.dataclass(frozen=True)
-class Program:
-    """A program on this host. ``path``: empty if it is not installed; ``version``: the version that it reports.
-
-    ``error``: why it cannot be run, or empty.
-    """
-
-    path: str = ""
-    version: str = ""
-    error: str = ""
 
 
 @dataclasses.dataclass(frozen=True)

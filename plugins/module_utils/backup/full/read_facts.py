@@ -26,7 +26,7 @@ from ..jobs import BACKUP
 from ..manifest import CLONE
 from ..programs import program_of
 from ..repository import FULL, Repository, shared
-from .plan import PROGRAMS, BackupHost, Program, SourceFacts
+from .plan import PROGRAMS, BackupHost, SourceFacts
 
 _RUNNING_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
@@ -79,7 +79,7 @@ def read_backup_host(directory: str, name: str, program: str, data: Iterable[str
     :param data: the data directories that the servers report; some may be on this host.
     """
     space = DiskSpace(Repository(directory, ""), BACKUP, os.path.join(directory, FULL))
-    found = Program(*program_of(name, program))
+    found = program_of(name, program)
     return BackupHost(
         found,
         space.free(),

@@ -27,10 +27,11 @@ from .. import background, jobs, manifest, repository_reader, resources
 from ..disk_space import DiskSpace
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
+from ..programs import Program
 from ..repository import FULL, Repository, make_directory
 from . import finalize, logical, physical, read_facts, store_xa, xtrabackup
 from .backup_job import BackupJob, BackupResult, Timeouts
-from .plan import MYSQLPUMP, BackupHost, BackupOptions, BackupPlan, Program, decide
+from .plan import MYSQLPUMP, BackupHost, BackupOptions, BackupPlan, decide
 
 _EVENTS_WITHIN = 5.0
 _METHODS: Mapping[str, Callable[[BackupJob], BackupResult]] = {

@@ -49,7 +49,6 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "engine": (str, native_engine.NAME),
     "program": (str, ""),
 }
-_MEMBER_REQUIRED: Mapping[str, Kind] = {"name": str, "host": str}
 _MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {"port": (int, 3306)}
 
 
@@ -66,9 +65,7 @@ def load(path: str) -> Config:
         raise document.invalid(("engine",), f"engine must be one of {', '.join(ENGINES)}")
     if not 0 < values["server_id"] < 1 << 32:
         raise document.invalid(("server_id",), "server_id must be between 1 and 4294967295")
-    members = tuple(Member(**each) for each in document.members(values["members"], _MEMBER_REQUIRED, _MEMBER_OPTIONAL))
-    if not members:
-        raise document.invalid(("members",), "members is empty")
+    members = tuple(Member(**each) for each in document.members(values["members"], _MEMBER_OPTIONAL))
     return Config(
         values["cluster"],
         values["directory"],

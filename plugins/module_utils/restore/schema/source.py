@@ -21,7 +21,7 @@ from ...gtid import GtidSet
 from ..object_names import shown
 from ..search import archived_files
 from ..table import export, facts
-from ..table.checkpoints import ExportCheckpoint, SendCheckpoint, dump_checkpoint, load_checkpoint
+from ..table.checkpoints import TransferCheckpoint, dump_checkpoint, load_checkpoint
 from ..table.definition import Facts, TableSnapshot, identifier
 from ..table.run import CopyAccess, Destination, Pausing, Report, contents_id, finished, unknown_error
 from ..table.send import send
@@ -169,12 +169,12 @@ def send_rows(
         return finished(True, rows=0, not_waited_for=[])
     with _open(access, wanted) as copy, destination.connect(access.statement) as (primary, followers):
 
-        def work(_number: int, named: TableName, checkpoint: SendCheckpoint, paused: Callable[[], bool]) -> None:
+        def work(_number: int, named: TableName, checkpoint: TransferCheckpoint, paused: Callable[[], bool]) -> None:
             table = Table(named, copy.facts(named).layout)
             into = TableName(copy.names.arriving(named.schema), named.table)
             send(copy.session, table, primary, into, followers, checkpoint, paused=paused, statement=access.statement)
 
-        report, rows = _each_table(copy.tables, pausing, SendCheckpoint, work)
+        report, rows = _each_table(copy.tables, pausing, TransferCheckpoint, work)
         return report or finished(True, f"{rows} rows", rows=rows, not_waited_for=followers.left_out)
 
 
@@ -188,7 +188,7 @@ def export_files(
         if check_only or os.path.exists(last):
             return finished(not os.path.exists(last), path=directory)
 
-        def work(number: int, named: TableName, checkpoint: ExportCheckpoint, paused: Callable[[], bool]) -> None:
+        def work(number: int, named: TableName, checkpoint: TransferCheckpoint, paused: Callable[[], bool]) -> None:
             found, staged = copy.facts(named), copy.names.staged(named)
             snapshot = copy.table_snapshot(found)
             checks = {name: name for name in snapshot.definition.checks}
@@ -201,7 +201,7 @@ def export_files(
             table = Table(named, found.layout)
             export.export(copy.session, table, target, checkpoint, paused=paused, statement=access.statement)
 
-        report, rows = _each_table(copy.all_tables, pausing, ExportCheckpoint, work)
+        report, rows = _each_table(copy.all_tables, pausing, TransferCheckpoint, work)
         if report:
             return report
         try:

@@ -23,19 +23,8 @@ class Checkpoint:
 
 
 @dataclasses.dataclass
-class SendCheckpoint(Checkpoint):
-    """Checkpoint of a transfer. ``size``: bytes of statements sent."""
-
-    size: int = 0
-
-    @property
-    def line(self) -> str:
-        return f"{self.rows} rows, {format_size(self.size)}"
-
-
-@dataclasses.dataclass
-class ExportCheckpoint(Checkpoint):
-    """Checkpoint of an export. ``size``: bytes written to the file."""
+class TransferCheckpoint(Checkpoint):
+    """Checkpoint of a transfer to the primary or to a file. ``size``: bytes sent or written."""
 
     size: int = 0
 

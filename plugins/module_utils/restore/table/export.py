@@ -16,7 +16,7 @@ from ...consistency.queries import Table
 from ...errors import HaError, os_error
 from ...server.session import Session
 from . import statements
-from .checkpoints import ExportCheckpoint
+from .checkpoints import TransferCheckpoint
 from .definition import TableSnapshot, identifier
 from .pages import PAGE_LIMITS, PageLimits, RowReader
 
@@ -53,7 +53,7 @@ def export(
     copy: Session,
     table: Table,
     target: ExportFile,
-    checkpoint: ExportCheckpoint,
+    checkpoint: TransferCheckpoint,
     *,
     paused: Callable[[], bool],
     statement: float,

@@ -22,9 +22,8 @@ from . import facts, json_values, names, orphans, policy, summary
 from .checkpoints import (
     Checkpoint,
     CompareCheckpoint,
-    ExportCheckpoint,
     MergeCheckpoint,
-    SendCheckpoint,
+    TransferCheckpoint,
     dump_checkpoint,
     load_checkpoint,
 )
@@ -225,7 +224,7 @@ def send_rows(
     """Send the table's rows to the staging table on the primary."""
     if check_only:
         return finished(True, rows=0, not_waited_for=[])
-    paused, checkpoint = pausing.begin(), load_checkpoint(SendCheckpoint, pausing.under_way)
+    paused, checkpoint = pausing.begin(), load_checkpoint(TransferCheckpoint, pausing.under_way)
     with _Copy(access, table) as copy, destination.connect(access.statement) as (primary, followers):
         into = TableName(copy.snapshot.schema, copy.snapshot.staging.arriving)
         send(copy.session, copy.table, primary, into, followers, checkpoint, paused=paused, statement=access.statement)
@@ -236,7 +235,7 @@ def send_rows(
 
 def export_table(access: CopyAccess, table: TableName, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
     """Export the table to an SQL file."""
-    paused, checkpoint = pausing.begin(), load_checkpoint(ExportCheckpoint, pausing.under_way)
+    paused, checkpoint = pausing.begin(), load_checkpoint(TransferCheckpoint, pausing.under_way)
     with _Copy(access, table) as copy:
         target = file_of(directory, copy.snapshot)
         path = target.path

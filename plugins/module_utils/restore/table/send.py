@@ -17,7 +17,7 @@ from ...rows.layout_reader import read_layout
 from ...rows.lookup import Range, Statement, within
 from ...server.session import Session, StatementFailed
 from . import json_values, statements
-from .checkpoints import SendCheckpoint
+from .checkpoints import TransferCheckpoint
 from .pages import PAGE_LIMITS, PageLimits, RowReader, table_sql, with_values
 from .replica_throttle import ReplicaThrottle
 
@@ -33,7 +33,7 @@ def send(
     primary: Session,
     into: TableName,
     followers: ReplicaThrottle,
-    checkpoint: SendCheckpoint,
+    checkpoint: TransferCheckpoint,
     *,
     paused: Callable[[], bool],
     statement: float,
