@@ -24,8 +24,9 @@ MANY = (*SHORT[:-1], "20")
 
 
 def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
-    done = playbooks.run("python", "-m", "drills", "reconcile", *arguments)
     report = playbooks.ROOT / "build" / "drill" / "report.json"
+    report.unlink(missing_ok=True)
+    done = playbooks.run("python", "-m", "drills", "reconcile", *arguments)
     return done.returncode, json.loads(report.read_text())
 
 

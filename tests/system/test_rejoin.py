@@ -22,8 +22,9 @@ BROKEN = {
 
 
 def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
-    done = playbooks.run("python", "-m", "drills", *arguments)
     report = playbooks.ROOT / "build" / "drill" / "report.json"
+    report.unlink(missing_ok=True)
+    done = playbooks.run("python", "-m", "drills", *arguments)
     return done.returncode, json.loads(report.read_text())
 
 

@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 
 def drill(*variables):
+    (REPORTS / "report.json").unlink(missing_ok=True)
     status = subprocess.run(["make", "drill", *variables], cwd=CHECKOUT, check=False).returncode
     return status, json.loads((REPORTS / "report.json").read_text())
 
