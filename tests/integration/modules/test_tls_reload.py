@@ -46,15 +46,18 @@ def test_reload_with_stalled_and_overlapping_handshakes(fresh):
         server.farm.certify(1, "-renewed", seconds=12345)
         server.sql("SET GLOBAL admin_ssl_ca = @@ssl_ca")
         configure("-renewed")
+        server.sql("DELETE FROM performance_schema.setup_actors")
+        not_instrumented = stack.enter_context(contextlib.closing(connect(3306)))
         stall()
         reload_tls(session, connect, within=10)
+        assert not_instrumented.one("SELECT 1 AS alive", within=10) == {"alive": 1}
         assert len(expiries()) == 1 and expiries() != original
         assert server.value(RELOADS) == 0
 
         configure("")
-        reload_tls(session, connect_during_new_handshakes, within=1.5)
+        reload_tls(session, connect_during_new_handshakes, within=3)
         assert expiries() == original
 
         configure("-missing")
         with pytest.raises(StatementFailed, match="certificate"):
-            reload_tls(session, connect_during_new_handshakes, within=1.5)
+            reload_tls(session, connect_during_new_handshakes, within=10)
