@@ -9,6 +9,7 @@ from contextlib import AbstractContextManager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF
 
 from drills.core.checks import Check, check
 from drills.overload.stage import WITHIN, Stage
@@ -51,6 +52,13 @@ def _start_old_primary(stage: Stage) -> None:
     stage.cluster.hosts.heal(stage.old.name, KILLED)
 
 
+def _receivers_are_stopped(stage: Stage) -> bool:
+    states = stage.cluster.observe()[0].states
+    return states.keys() >= set(stage.replicas) and all(
+        each.receiver == OFF or each.source_uuid != stage.old.server_uuid for each in states.values()
+    )
+
+
 def _slow_failover(stage: Stage) -> list[Check]:
     """Stuck appliers are reported and throttle nothing. The failover then outlasts the pre-start check's patience."""
     hosts = stage.cluster.hosts
@@ -65,6 +73,8 @@ def _slow_failover(stage: Stage) -> list[Check]:
     with stage.slow_appliers(stage.replicas, 1_000_000):
         hosts.heal(None, _HELD)
         _kill_with_waiting_commits(stage)
+        # Until then, the old primary's kernel would still deliver the waiting commits, and leave nothing to rewind.
+        stage.wait(lambda: _receivers_are_stopped(stage), "the failover to stop the receivers")
         hosts.heal(stage.old.name, _CUT)
         started = in_background(lambda: _start_old_primary(stage))
         until = time.monotonic() + PeerTimeouts.total + 5
