@@ -576,16 +576,11 @@ class Planner:
         named = sorted(m.name for m in self.registered.values()) or sorted(s.name for s in self.acknowledgers)
         silent = {n: a.message for n, a in self.situation.observation.silent.items()}
         evidence = {"acknowledging": active, "registered": named, "silent": silent}
-        return Refusal(
-            (
-                Reason(
-                    "too_few_acknowledgers",
-                    f"{what}: {len(active)} of {len(named)} replicas acknowledge ({', '.join(active) or 'none'})",
-                    evidence,
-                    next_step,
-                ),
-            )
-        )
+        # A member that has left the inventory is not re-pointed, however healthy it is.
+        if removed := sorted(set(named) - set(active) - set(silent) - set(self.desired.names)):
+            next_step += f" Put {', '.join(removed)} back in the inventory until a run has succeeded."
+        message = f"{what}: {len(active)} of {len(named)} replicas acknowledge ({', '.join(active) or 'none'})"
+        return Refusal((Reason("too_few_acknowledgers", message, evidence, next_step),))
 
     # --- the membership record ---------------------------------------------------------------------------------------
     def _record_after_unacknowledged(self) -> Optional[Decision]:

@@ -204,6 +204,10 @@ class Liveness:
         elif named := re.search(r"mysql_ha_rebuild=([\w,]+)", next_step):
             accepted_by = "the operator" * ("accept_data_loss" in next_step)
             yield f"rebuild {named[1]}", functools.partial(operator.rebuild, named[1].split(","), accepted_by)
+        elif named := re.search(r"Put (.+) back in the inventory", next_step):
+            original = self._deployment.scenario
+            removed = tuple(m for m in (*original.members, *original.spares) if m.name in named[1].split(", "))
+            yield named[0], functools.partial(operator.change_inventory, (*operator.members, *removed), operator.k)
         elif code in ("primary_not_a_member", "nothing_promotable", "acknowledgements_impossible"):
             term = self._world.safety.primary.data.term
             for member in term.members:

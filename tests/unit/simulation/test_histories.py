@@ -179,11 +179,19 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(94396, id="a promotion is interrupted by a power failure, and its first resumption is refused"),
         pytest.param(479, id="a rewound server needs binlogs that the cloned primary lacks"),
         pytest.param(47455, id="site is killed after it has set a delay, and the inventory is reverted"),
+        pytest.param(43741, id="the only replica that can acknowledge for a restarted primary has left the inventory"),
     ],
 )
 def test_rare_history(seed: int) -> None:
     ended = history.run(generate(seed))
     assert not ended.failure, ended.describe()
+
+
+def test_removed_replica_is_needed_again_while_the_other_is_locked_out() -> None:
+    scenario = generate(43741)
+    faults = tuple(scenario.faults[index] for index in (0, 1, 2, 4))
+    ended = history.run(dataclasses.replace(scenario, faults=faults))
+    assert not ended.failure and "Put db5 back in the inventory" in ended.actions, ended.describe()
 
 
 def test_thread_that_another_test_left_running_does_not_enter_virtual_time() -> None:
