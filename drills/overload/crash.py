@@ -9,7 +9,6 @@ from contextlib import AbstractContextManager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF
 
 from drills.core.checks import Check, check
 from drills.overload.stage import WITHIN, Stage
@@ -54,9 +53,7 @@ def _start_old_primary(stage: Stage) -> None:
 
 def _receivers_are_stopped(stage: Stage) -> bool:
     states = stage.cluster.observe()[0].states
-    return states.keys() >= set(stage.replicas) and all(
-        each.receiver == OFF or each.source_uuid != stage.old.server_uuid for each in states.values()
-    )
+    return all(name in states and not states[name].follows(stage.old.server_uuid) for name in stage.replicas)
 
 
 def _slow_failover(stage: Stage) -> list[Check]:
