@@ -266,6 +266,17 @@ class Run:
             accepted_by=self.report.accepted_by,
         )
 
+    def begin_term(self, primary: str, row: TermRow) -> None:
+        """Make the new primary writable, and commit its membership record."""
+        with self.phase("open"):
+            self.effects.keep_locks()
+            self.effects.open_writes(primary)
+        with self.phase("term"):
+            self.effects.write_term(primary, row, self.request.stall_timeout)
+        self.report.changed = True
+        self.report.promoted_at = self.effects.wall()
+        self.report.record_primary(primary, row)
+
     def verify(self, new_primary: str, row: TermRow) -> Report:
         """Enable events, verify the resulting topology and re-point the read replicas. This ends the run."""
         with self.phase("verify"):

@@ -324,14 +324,7 @@ def finish_promotion(
         with run.phase("fence"):
             run.effects.keep_locks()
             _fence(run, start.old_primary)
-    with run.phase("open"):
-        run.effects.keep_locks()
-        run.effects.open_writes(elected.name)
-    with run.phase("term"):
-        run.effects.write_term(elected.name, row, run.request.stall_timeout)
-    run.report.changed = True
-    run.report.promoted_at = run.effects.wall()
-    run.report.record_primary(elected.name, row)
+    run.begin_term(elected.name, row)
     return run.verify(elected.name, row)
 
 

@@ -239,14 +239,7 @@ def _promote(
         replicas = [n for n in following if n in states]
         require_k_replicas(elected, row, run.effects.connected(replicas, row.k))
         run.effects.wait_for_clients(elected.name, row.k)
-    with run.phase("open"):
-        run.effects.keep_locks()
-        run.effects.open_writes(elected.name)
-    with run.phase("term"):
-        run.effects.write_term(elected.name, row, run.request.stall_timeout)
-    run.report.changed = True
-    run.report.promoted_at = run.effects.wall()
-    run.report.record_primary(elected.name, row)
+    run.begin_term(elected.name, row)
     if not early:
         _demote(run, to_demote, rest, elected, vip_release=VIP_RELEASE_SECONDS)
     return run.verify(elected.name, row)
