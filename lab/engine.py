@@ -144,11 +144,13 @@ def stop_ours() -> None:
     """Stop the engine if a lab started it and it is no longer in use."""
     if os.geteuid() != 0:
         return
-    with (
-        contextlib.suppress(BlockingIOError),
-        machine_lock("use", fcntl.LOCK_EX | fcntl.LOCK_NB),
-        machine_lock("engine"),
-    ):
+    with contextlib.ExitStack() as locks:
+        try:
+            locks.enter_context(machine_lock("use", fcntl.LOCK_EX | fcntl.LOCK_NB))
+        except BlockingIOError:
+            log_progress("leaving the Docker engine running: another lab is starting")
+            return
+        locks.enter_context(machine_lock("engine"))
         pid = started_by_lab()
         if pid is None:
             return
