@@ -25,7 +25,19 @@ OPTIONS = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
 BASE = frozenset(
-    {"gtid", "errors", "refusal", "coerce", "units", "service_log", "commands", "sql_text", "mysql_errors", "version"}
+    {
+        "gtid",
+        "errors",
+        "refusal",
+        "coerce",
+        "units",
+        "service_log",
+        "commands",
+        "sql_text",
+        "mysql_errors",
+        "version",
+        "openssl",
+    }
 )
 
 _READING = frozenset({"base", "server", "topology"})
@@ -85,7 +97,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal", "flow_control", "atomic_json", "housekeeping"} | _SERVICE,
-    "router": _READING | _SERVICE | {"certificates", "housekeeping"},
+    "router": _READING | _SERVICE,
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE

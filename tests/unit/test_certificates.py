@@ -9,9 +9,9 @@ import time
 from pathlib import Path
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.certificates import (
     authority,
-    openssl,
     renewal,
     rollover,
 )

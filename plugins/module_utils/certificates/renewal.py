@@ -17,13 +17,12 @@ import time
 from pathlib import Path
 from typing import Optional, Sequence
 
-from .. import durable_file
+from .. import durable_file, openssl
 from ..errors import HaError
 from ..housekeeping import facts
 from ..server.session import Login, Session
 from ..server.tls_reload import reload_tls
 from ..service_log import ERROR, INFO, log
-from . import openssl
 from .authority import refused
 
 SETTINGS = "renewal.json"

@@ -15,9 +15,8 @@ import urllib.parse
 from pathlib import Path
 from typing import Optional, Sequence
 
-from .. import durable_file
+from .. import durable_file, openssl
 from ..errors import HaError
-from . import openssl
 from .authority import CERTIFICATE, CLUSTERS, KEY, cluster_file
 
 TRUST, SWITCH, FINISH, DEPLOYED = "trust", "switch", "finish", "deployed"

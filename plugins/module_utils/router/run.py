@@ -13,8 +13,7 @@ import shutil
 import urllib.parse
 from typing import Any, Callable, Sequence
 
-from .. import commands, durable_file
-from ..certificates import openssl
+from .. import commands, durable_file, openssl
 from ..errors import HaError
 from ..refusal import Refusal
 from ..server.dialect import version_tuple

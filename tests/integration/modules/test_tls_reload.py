@@ -8,6 +8,7 @@ import socket
 import struct
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.tls_reload import reload_tls
 from pymysql.constants import CLIENT
@@ -17,9 +18,13 @@ SSL_REQUEST = b"\x20\0\0\x01" + struct.pack("<IIB23x", CLIENT.PROTOCOL_41 | CLIE
 RELOADS = "(SELECT COUNT(*) FROM performance_schema.processlist WHERE INFO LIKE 'ALTER INSTANCE%')"
 
 
-def test_reload_with_stalled_and_overlapping_handshakes(fresh):
+def test_reload_with_stalled_and_overlapping_handshakes(fresh, monkeypatch):
     cluster = fresh(1, extra={1: "connect_timeout=2"})
     (server,) = cluster.servers
+    run = openssl.run  # outside the server's container
+    monkeypatch.setattr(
+        openssl, "run", lambda *words: run(*(w.replace("/scratch", str(server.farm.files)) for w in words))
+    )
 
     def connect(port=33062):
         return Session.connect(server.name, server.address, port, cluster.login, within=10)
@@ -33,6 +38,12 @@ def test_reload_with_stalled_and_overlapping_handshakes(fresh):
     def connect_during_new_handshakes():
         stall()
         return connect()
+
+    def connect_and_never_reload():
+        stuck = connect_during_new_handshakes()
+        execute = stuck.execute
+        stuck.execute = lambda statement, within: execute("DO SLEEP(60)", within=1)
+        return stuck
 
     def expiries():
         return {stack.enter_context(contextlib.closing(connect(port))).certificate_expiry for port in PORTS}
@@ -55,6 +66,9 @@ def test_reload_with_stalled_and_overlapping_handshakes(fresh):
         assert server.value(RELOADS) == 0
 
         configure("")
+        with pytest.raises(StatementFailed) as failed:
+            reload_tls(session, connect_and_never_reload, within=3)
+        assert failed.value.code == "deadline_exceeded" and expiries() != original
         reload_tls(session, connect_during_new_handshakes, within=3)
         assert expiries() == original
 
