@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool impo
 
 from drills.core.checks import Check, check
 from drills.overload.stage import WITHIN, Stage
-from harness import keeper, manager
+from harness import keeper, manager, sysbench
 from harness.hosts import KILLED
 
 _CUT, _HELD = "replication_cut", "applier_held"
@@ -40,8 +40,14 @@ def _switchover(stage: Stage) -> list[Check]:
 
 def _kill_with_waiting_commits(stage: Stage) -> None:
     hosts, old = stage.cluster.hosts, stage.old.name
+    table = f"{sysbench.SCHEMA}.unsent"
+    stage.sql(old, f"CREATE TABLE IF NOT EXISTS {table} (id INT AUTO_INCREMENT PRIMARY KEY)")
     with manager.manager_paused(stage.cluster):
         hosts.inject(old, _CUT)
+        # All clients may be in one group commit that the replicas already have, which leaves nothing to rewind.
+        binlogs = stage.sql(old, "SHOW BINARY LOGS")
+        in_background(lambda: stage.sql(old, f"INSERT INTO {table} VALUES ()"))
+        stage.wait(lambda: stage.sql(old, "SHOW BINARY LOGS") != binlogs, "a transaction that no replica has")
         stage.wait(lambda: time.time() - stage.writer.last_acknowledgement() > 1, "commits waiting")
         hosts.kill(old)
 
