@@ -9,7 +9,7 @@
       ansible.builtin.include_tasks: ../shared/tasks/primary.yml
 
     - name: Modify the last replica
-      when: inventory_hostname == (ansible_play_hosts_all | difference([molecule_primary]) | last)
+      when: inventory_hostname == (ansible_play_hosts_all | reject('eq', molecule_primary) | last)
       block:
         - name: Execute the change, bypassing replication
           ansible.builtin.command:

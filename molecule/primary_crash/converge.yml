@@ -5,4 +5,4 @@
   vars:
     molecule_old_primary_file: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}/old_primary"
     mysql_ha_primary: >-
-      {{ groups.mysql | difference([lookup('ansible.builtin.file', molecule_old_primary_file)]) | first }}
+      {{ groups.mysql | reject('eq', lookup('ansible.builtin.file', molecule_old_primary_file)) | first }}

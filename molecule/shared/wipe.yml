@@ -17,7 +17,7 @@
       ansible.builtin.systemd_service:
         name: "{{ item }}"
         state: stopped
-      loop: "{{ ['lossless-mysql-ha-keeper.service', 'mysql.service'] | intersect(ansible_facts.services.keys()) }}"
+      loop: "{{ ['lossless-mysql-ha-keeper.service', 'mysql.service'] | select('in', ansible_facts.services) }}"
 
     - name: List the contents of the data directory
       ansible.builtin.find:

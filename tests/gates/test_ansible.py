@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -20,6 +21,13 @@ BOOTSTRAP = HOME / ".ansible" / "test" / "cache" / "get_pip_24_2.py"
 
 def test_yamllint_finds_nothing(tree: Path) -> None:
     run(["yamllint", "--strict", "--format", "parsable", "."], cwd=tree)
+
+
+def test_nothing_is_chosen_by_its_position_in_a_set(tree: Path) -> None:
+    """The set filters return another order in each process, so a second run would choose differently."""
+    chosen = re.compile(r"(difference|intersect|union)\([^|}]*\| (list \| )?(first|last)\b")
+    files = [file for folder in ("molecule", "playbooks", "roles") for file in (tree / folder).rglob("*.yml")]
+    assert [file for file in files if chosen.search(file.read_text())] == []
 
 
 @pytest.mark.long
