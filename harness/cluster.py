@@ -19,6 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import witness
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.schema import write_rejoin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import MEMORY, Observation, ServerState
@@ -93,7 +94,12 @@ class Cluster:
 
         :raises HarnessError: the cluster is not lossless.
         """
-        observation, diagnosis = self.observe()
+
+        def settled(found: tuple[Observation, Diagnosis]) -> bool:
+            """MySQL counts a reconnected replica twice, until its previous dump thread has ended."""
+            return not any(s.term and s.semi_sync.clients > s.term.n for s in found[0].states.values())
+
+        observation, diagnosis = Deadline(3).wait_until(self.observe, _POLL_INTERVAL, settled)
         if diagnosis.verdict != LOSSLESS or diagnosis.primary is None:
             raise HarnessError(f"the cluster is {diagnosis.verdict}: {'; '.join(diagnosis.reasons)}")
         return observation.states[diagnosis.primary]
