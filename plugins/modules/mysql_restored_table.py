@@ -242,7 +242,7 @@ def schema_handlers(request, params, pausing):
         "swapped": lambda: schema_run.swap(request),
         "merged": lambda: schema_run.merge(request, pausing),
         "absent": lambda: schema_run.drop_staging(request),
-        "given_up": lambda: schema_run.abort_transfer(request),
+        "given_up": lambda: run.abort_transfer(request.primary, request.check_only),
     }
 
 
@@ -254,7 +254,7 @@ def table_handlers(request, params, pausing):
         "swapped": lambda: run.swap_tables(request),
         "merged": lambda: run.merge_rows(request, pausing),
         "absent": lambda: run.drop_restored_table(request),
-        "given_up": lambda: run.abort_transfer(request),
+        "given_up": lambda: run.abort_transfer(request.primary, request.check_only),
     }
 
 

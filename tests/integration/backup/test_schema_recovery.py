@@ -374,7 +374,8 @@ def test_incomplete_transfer_is_removed(recovery: Recovery) -> None:
         run.complete_and_compare(request, 12, table_run.Pausing())
     with pytest.raises(HaError, match="no complete staging schema"):
         recovery.merge()
-    assert len(recovery.leftovers()) == 2 and run.abort_transfer(request).changed and not recovery.leftovers()
+    assert len(recovery.leftovers()) == 2
+    assert table_run.abort_transfer(request.primary, False).changed and not recovery.leftovers()
 
 
 def test_export_loads_with_the_same_rows(recovery: Recovery, tmp_path: Path) -> None:

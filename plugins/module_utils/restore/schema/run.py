@@ -69,17 +69,6 @@ def create_staging(request: SelectionRequest, host: str, password: str) -> Repor
         )
 
 
-def abort_transfer(request: SelectionRequest) -> Report:
-    """Drop incomplete staging schemas and their account. If this server is no longer the primary, the next run does."""
-    try:
-        with request.primary() as primary:
-            return finished(not request.check_only and primary.abort())
-    except HaError as error:
-        if error.code != "recover_not_primary":
-            raise
-        return finished(False)
-
-
 def drop_staging(request: SelectionRequest) -> Report:
     """Drop the staging schemas: those of the copy or, without a copy, all of this selection."""
     with request.primary() as primary:

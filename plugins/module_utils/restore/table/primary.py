@@ -62,6 +62,9 @@ class PrimaryConnection:
     def __exit__(self, *_error: object) -> None:
         self.session.close()
 
+    def abort(self) -> bool:
+        raise NotImplementedError
+
     def _term(self) -> Optional[int]:
         """Return this primary's term; None in a replication group, where any membership record predates the group."""
         read_only = int(self.session.one("SELECT @@GLOBAL.read_only AS it", within=self.within)["it"])

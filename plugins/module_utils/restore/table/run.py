@@ -32,6 +32,7 @@ from .definition import Facts, TableSnapshot
 from .export import export, file_of
 from .merge import Merge
 from .names import StagingNames
+from .primary import PrimaryConnection
 from .replica_throttle import ReplicaThrottle
 from .send import WRITE_SETTINGS, send
 from .staging_table import Primary
@@ -307,11 +308,11 @@ def create_staging(request: StagingRequest, host: str, password: str) -> Report:
     return finished(bool(user), account=user)
 
 
-def abort_transfer(request: StagingRequest) -> Report:
-    """Drop an incomplete staging table and its account. If this server is no longer the primary, the next run does."""
+def abort_transfer(connect: Callable[[], PrimaryConnection], check_only: bool) -> Report:
+    """Drop an incomplete transfer and its account. If this server is no longer the primary, the next run does."""
     try:
-        with request.primary() as primary:
-            return finished(not request.check_only and primary.abort())
+        with connect() as primary:
+            return finished(not check_only and primary.abort())
     except HaError as error:
         if error.code != "recover_not_primary":
             raise
