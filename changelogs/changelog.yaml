@@ -37,6 +37,7 @@ releases:
         - A running switchover or ``site``, or ``FLUSH`` on the replicas, could prevent a failover. A switchover could fail
           at full load.
         - Writes stayed blocked when every replica needed a clone, and a table outside InnoDB prevented repairs.
+        - A server that ``site`` cloned just after its start could be cloned twice, and then hang in its restart.
         - A promotion or migration enabled scheduled events that were disabled. A failed cutover could leave the source read-only.
         - The status stayed OK while a replica lagged or servers rejected connections, and said "survived without loss" while
           no proof was possible. A switchover's outage included its preparation.

@@ -298,9 +298,11 @@ class StepExecutor:
         )
         term = situation.term
         primary = situation.observation.by_uuid(term.primary_uuid) if term else None
-        if primary and not step.registered and step.server_uuid in situation.facts_of(primary.name).returns:
-            primary_session = self._pool.session(primary.name)
-            schema.mark_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
+        if primary and not step.registered:
+            writer = self._pool.session(primary.name)
+            # Read again: its rejoin service may have asked for a clone since this run gave up the lock.
+            if step.server_uuid in schema.read_rejoin_states(writer, within=self._options.statement):
+                schema.mark_cloned(writer, step.server_uuid, step.donor, within=self._options.statement)
 
     def _leave_quorum(self, session: Session, state: ServerState, situation: Situation) -> None:
         """Reset a registered replica, so that no failover counts it until it has caught up (the claim ``kept``)."""

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import threading
@@ -13,6 +14,10 @@ import pymysql
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import effects
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TO_BE_CLONED, Rejoin
 from scratch import snapshot_servers
 from waiting import eventually
 
@@ -384,6 +389,24 @@ def test_semi_sync_is_enabled_again_after_a_crash_with_an_unacknowledged_commit(
     for server in cluster.servers:
         assert {row["id"] for row in server.sql("SELECT id FROM app.t")} == {1, 101}
     assert not cluster.converge().changed
+
+
+def test_clone_request_of_the_rejoin_service_during_a_clone_causes_no_second_one(fresh: Any, monkeypatch: Any) -> None:
+    cluster, clone = fresh(3), effects.clone
+    s1, s2, s3 = cluster.servers
+    cluster.converge()
+    s3.sql("SET GLOBAL super_read_only = OFF", "CREATE DATABASE errant", "SET GLOBAL super_read_only = ON")
+
+    def request_and_clone(*arguments: Any, **options: Any) -> Any:
+        monkeypatch.setattr(effects, "clone", clone)
+        with contextlib.closing(Session.connect(s1.name, s1.address, 33062, cluster.login, within=10)) as primary:
+            schema.write_rejoin(primary, Rejoin(s3.uuid(), 1, TO_BE_CLONED, "", "", ""), within=10)
+        return clone(*arguments, **options)
+
+    monkeypatch.setattr(effects, "clone", request_and_clone)
+    report = cluster.converge(expendable=frozenset({"s3"}))
+    assert [s["step"] for s in report.steps].count("Clone") == 1
+    assert_lossless(s1, [s2, s3])
 
 
 def test_errant_transactions_are_refused_with_the_set_and_cloned_away_when_expendable(fresh: Any) -> None:

@@ -11,7 +11,12 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, Progress
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import (
+    COMPLETED,
+    LOCAL,
+    RUNNING,
+    Progress,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
@@ -126,6 +131,7 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
     )
     monkeypatch.setattr(follow, "_just_cloned", lambda *_args: scene.just_cloned)
     monkeypatch.setattr(follow, "_cloned_at", lambda *_args: 0.0)
+    monkeypatch.setattr(follow, "read_progress", lambda *_args, **_kwargs: Progress())
     monkeypatch.setattr(
         follow, "_executed", lambda session: scene.own.executed if session.name == "db1" else scene.there.executed
     )
@@ -171,6 +177,16 @@ def scene_(config_values: dict[str, Any], tmp_path: Path, monkeypatch: pytest.Mo
 def test_server_without_errant_gtids_replicates_without_semi_sync(scene: Any) -> None:
     assert scene.service.run() == 0
     assert scene.log == ["lock", ("repoint", "db2", "lossless_repl_1", False), "release"]
+
+
+@pytest.mark.parametrize(
+    ("source", "alive", "replicates"), [("db2:3306", True, False), ("db2:3306", False, True), (LOCAL, True, True)]
+)
+def test_only_a_running_remote_clone_keeps_it_from_replicating(scene, monkeypatch, source, alive, replicates):
+    monkeypatch.setattr(follow, "read_progress", lambda *_args, **_kwargs: Progress(RUNNING, "now", source))
+    monkeypatch.setattr(follow, "is_alive", lambda *_args, **_kwargs: alive)
+    assert scene.service.run() == 0
+    assert (scene.log != ["lock", "release"]) == replicates
 
 
 def test_a_registered_replica_acknowledges_again(scene: Any) -> None:

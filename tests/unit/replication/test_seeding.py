@@ -85,6 +85,7 @@ def test_server_with_a_failed_clone_may_be_cloned_though_not_empty(monkeypatch: 
     cloned: list[str] = []
     monkeypatch.setattr(effects, "protect_failed_recipient", lambda *_given, **_options: cloned.append("closed"))
     monkeypatch.setattr(effects, "clone", lambda *_given, **_options: cloned.append("cloned"))
+    monkeypatch.setattr(effects.schema, "read_rejoin_states", lambda *_given, **_options: {})
     executor: Any = effects.StepExecutor(Pool(), DESIRED, effects.ExecutionOptions())  # type: ignore[arg-type]
     monkeypatch.setattr(executor, "_require_same_server", lambda *_given: None)
     monkeypatch.setattr(executor, "_executed", lambda session: {"something"})
