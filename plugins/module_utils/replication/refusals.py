@@ -358,6 +358,8 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
         raise AssertionError("the primary was found among the desired members")
     others = [m for m in desired.members if m.name != primary.name and m.acknowledges]
     statement = durability.assess_durability(own, others, desired.k, desired.acknowledgement)
+    out = ", ".join(m.name for m in desired.members if m.out and not m.read_replica)
+    first = f"Out of service, and so not counted: {out}. Run mysql-ha member bring-back first. Or: " if out else ""
     for level in desired.survive:
         answer = statement.level(level)
         if not answer.survived:
@@ -374,7 +376,7 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
                 "disaster_level_not_survived",
                 f"losing the {level} of {primary.name} could lose acknowledged transactions with k={desired.k}:"
                 f" {len(answer.lost_acknowledgers)} of {statement.n} semi-sync replicas are inside it",
-                f"{how}, or remove {level} from survive (mysql_ha_survive).",
+                f"{first}{how}, or remove {level} from survive (mysql_ha_survive).",
                 level=level,
                 k=desired.k,
                 k_required=answer.k_required,

@@ -208,6 +208,9 @@ class Liveness:
             original = self._deployment.scenario
             removed = tuple(m for m in (*original.members, *original.spares) if m.name in named[1].split(", "))
             yield named[0], functools.partial(operator.change_inventory, (*operator.members, *removed), operator.k)
+        elif named := re.search(r"not counted: (.+?)\. Run mysql-ha member bring-back", next_step):
+            for each in named[1].split(", "):
+                yield f"bring back {each}", functools.partial(operator.operate, BRING_BACK, each)
         elif code in ("primary_not_a_member", "nothing_promotable", "acknowledgements_impossible"):
             term = self._world.safety.primary.data.term
             for member in term.members:
