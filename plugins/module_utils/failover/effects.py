@@ -17,7 +17,7 @@ from typing import Any, Callable, Collection, Optional, Sequence
 from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
-from ..replication import receivers, repoint, semi_sync
+from ..replication import facts, receivers, repoint, semi_sync
 from ..server import applier, client_sessions, event_states, read_only_deadlock, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
@@ -629,6 +629,11 @@ class LiveEffects:
         :returns: the enabled events, and a message for each that could not be enabled. That does not undo the failover.
         """
         return event_states.after_promotion(self._session(name), within=self._deadline)
+
+    def locked_accounts(self, name: str, replicas: Sequence[ServerState]) -> list[str]:
+        prefix = self._login.user_prefix
+        locks = facts.read_account_locks(self._session(name), prefix, within=self._deadline)
+        return [user for state in replicas if locks.get(user := replication_user(prefix, state.server_id))]
 
     def events_are_recorded(self, name: str) -> bool:
         return event_states.are_recorded(self._session(name), within=self._deadline)

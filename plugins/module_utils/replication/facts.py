@@ -54,6 +54,10 @@ _ANOTHER_PASSWORD = """SELECT COUNT(*) AS n FROM mysql.slave_master_info
     WHERE Channel_name = '' AND CAST(User_password AS BINARY) <> CAST(%s AS BINARY)"""
 
 
+def read_account_locks(session: Session, prefix: str, *, within: float) -> dict[str, bool]:
+    return {str(r["user"]): str(r["locked"]) == "Y" for r in session.query(_ACCOUNTS, (prefix, prefix), within=within)}
+
+
 def read_facts(session: Session, prefix: str, password: str = "", *, within: float, tables: bool = True) -> ServerFacts:
     """Read the facts of one server.
 
@@ -70,7 +74,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
     unfit = read_tables(session, within=within) if tables else UnfitTables()
     counts = session.one(_COUNTS, within=StallTimeout(within))
     deadline = Deadline(within)
-    accounts = session.query(_ACCOUNTS, (prefix, prefix), within=deadline.left)
+    accounts = read_account_locks(session, prefix, within=deadline.left)
     dumps = session.query(DUMP_THREADS, (prefix, prefix), within=deadline.left)
     clone = read_progress(session, within=deadline.left)
     cloning = clone.source if clone.source != LOCAL and is_alive(session, clone, within=deadline.left) else ""
@@ -80,7 +84,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         user_tables=int(counts["user_tables"]),
         own_schema=int(counts["own_tables"]) == len(TABLES),
         schema_outdated=bool(counts["schema_outdated"]),
-        replication_accounts={str(row["user"]): str(row["locked"]) == "Y" for row in accounts},
+        replication_accounts=accounts,
         dump_users=tuple(sorted({str(row["user"]) for row in dumps})),
         filters=_binlog_filters(session, deadline.left),
         clone_active=bool(counts["clone_active"]),

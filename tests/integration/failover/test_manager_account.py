@@ -15,6 +15,7 @@ from typing import Any
 import pymysql
 import pytest
 import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
@@ -70,6 +71,18 @@ def watching(lossless: Any, tmp_path: Path) -> Iterator[tuple[Any, Watching]]:
     found = Watching(cluster, tmp_path)
     yield cluster, found
     found.close()
+
+
+def test_switchover_that_needs_a_locked_account_is_refused_before_any_change(watching: tuple[Any, Watching]) -> None:
+    cluster, found = watching
+    s1 = cluster.servers[0]
+    eventually(lambda: found.verdict() == "healthy")
+    found.manager.maintain("scratch", "s3", "take_out", "ann", "new disk")
+    s1.sql("ALTER USER lossless_repl_1 ACCOUNT LOCK")
+    with pytest.raises(HaError, match="Locked accounts: lossless_repl_1"):
+        found.manager.switchover("scratch", "s2", "ann")
+    s1.sql("ALTER USER lossless_repl_1 ACCOUNT UNLOCK")
+    assert found.manager.switchover("scratch", "s2", "ann")["new_primary"] == "s2"
 
 
 def test_manager_switches_over_and_fails_over_with_its_own_account(

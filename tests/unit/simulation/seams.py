@@ -165,6 +165,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(clone_facts.read_progress, lambda c: readings.clone_progress(c.server))
     # Not simulated: filters, XA, events, long transactions, routing, and a clone in progress.
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
+    yield from query(facts.read_account_locks, lambda c: readings.facts(world, c.server).replication_accounts)
     yield from query(facts.read_outdated_services, lambda c: ())
     yield service_versions, "warnings", lambda *arguments, within: []
     yield from query(xa.in_use, lambda c: False)

@@ -181,6 +181,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(47455, id="site is killed after it has set a delay, and the inventory is reverted"),
         pytest.param(43741, id="the only replica that can acknowledge for a restarted primary has left the inventory"),
         pytest.param(1007352, id="site runs while the only database replica is out of service"),
+        pytest.param(1001343, id="a switchover needs the old primary, whose account an interrupted site has locked"),
     ],
 )
 def test_rare_history(seed: int) -> None:
