@@ -522,6 +522,8 @@ def check_replica(
             f"{state.name} has errant transactions: {errant_gtids}",
             f"Archive them and rejoin it: {lineage.rejoin_command(state.name)}"
             if situation.term and state.server_uuid in {m.server_uuid for m in situation.term.read_replicas}
+            else f"Only its sidecar has them. Run mysql-ha member take-out for {state.name}, then bring-back."
+            if not errant_gtids & state.stored
             else f"Archive them from its binlogs and decide what to do with the rows. Then list {state.name} in"
             " expendable (mysql_ha_expendable).",
             member=state.name,

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterator
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, WITNESS, Member
 
 from .deployment import Deployment
@@ -183,7 +183,10 @@ class Liveness:
     def _remedies(self, code: str, evidence: dict[str, object], next_step: str) -> Iterator[Action]:
         """Yield the next step of a refusal."""
         operator, name = self._operator, str(evidence.get("member"))
-        if code in ("errant_transactions", "has_to_be_cloned", "rewound_and_different"):
+        if "take-out" in next_step and code == "errant_transactions":
+            for operation in (TAKE_OUT, BRING_BACK):
+                yield f"{operation} {name}", functools.partial(operator.operate, operation, name)
+        elif code in ("errant_transactions", "has_to_be_cloned", "rewound_and_different"):
             yield f"rejoin {name}", functools.partial(operator.rejoin, name)
         elif code == "several_writable":
             # The applications used the server that returned the last OK.
