@@ -95,16 +95,14 @@ def test_role_and_serving_flag(state: ServerState, changes: dict[str, Any], role
 
 @pytest.mark.parametrize(("certificate", "reloads"), [("/tls/cert.pem", 2), ("", 1), (None, 1)])
 def test_admin_channel_is_reloaded_only_if_it_has_a_certificate(certificate: str | None, reloads: int) -> None:
-    session = mock.Mock(
-        **{"one.return_value": {"admin_certificate": certificate, "timeout": 1}, "query.return_value": []}
-    )
+    session = mock.Mock(**{"one.return_value": {"mysql_admin": certificate, "timeout": 1}, "query.return_value": []})
     tls_reload.reload_tls(session, lambda: session, within=1.0)
     statements = [f"ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_{channel}" for channel in ("main", "admin")]
     assert [call.args[0] for call in session.execute.call_args_list] == statements[:reloads]
 
 
 def test_reload_that_times_out_without_a_handshake_fails() -> None:
-    session = mock.Mock(**{"one.return_value": {"admin_certificate": "", "timeout": 1}, "query.return_value": []})
+    session = mock.Mock(**{"one.return_value": {"mysql_admin": "", "timeout": 1}, "query.return_value": []})
     session.execute.side_effect = StatementFailed("deadline_exceeded", "no response")
     with pytest.raises(StatementFailed):
         tls_reload.reload_tls(session, lambda: session, within=1.0)
