@@ -204,7 +204,7 @@ class Planner:
         semi = state.semi_sync
         if semi.source_enabled:
             return steps.Disarm(state.name, state.server_uuid)
-        if reset := witness_plan.reset_unrecorded_sidecar(state):
+        if reset := witness_plan.reset_stale_sidecar(self.situation, state, self.primary):
             return reset
         if (semi.replica_enabled or semi.replica_active) and not self._may_acknowledge(state):
             desired_member = state.name in self.desired.names

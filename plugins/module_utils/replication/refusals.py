@@ -374,7 +374,9 @@ def _disaster_levels(situation: Situation, desired: DesiredState, primary: Prima
             )
             yield make_reason(
                 "disaster_level_not_survived",
-                f"losing the {level} of {primary.name} could lose acknowledged transactions with k={desired.k}:"
+                f"losing the {level} of {primary.name} would leave no database server to promote"
+                if answer.no_database_left
+                else f"losing the {level} of {primary.name} could lose acknowledged transactions with k={desired.k}:"
                 f" {len(answer.lost_acknowledgers)} of {statement.n} semi-sync replicas are inside it",
                 f"{first}{how}, or remove {level} from survive (mysql_ha_survive).",
                 level=level,
@@ -591,11 +593,9 @@ def unlogged_tables(situation: Situation, state: ServerState) -> int:
 def errant(situation: Situation, state: ServerState, primary: ServerState) -> GtidSet:
     """Return the server's errant GTIDs, including those that it received but has not executed.
 
-    Those in the sidecar witness of an unregistered server do not count: they are archived when it is released.
+    Those in a sidecar witness that is about to be emptied do not count: they are archived then.
     """
-    registered = situation.term is not None and state.server_uuid in {
-        m.server_uuid for m in situation.term.acknowledgers
-    }
-    return lineage.ahead(
-        state.received if registered else state.stored, primary, situation.facts_of(primary.name).promotions
-    )
+    registered = situation.term and any(m.server_uuid == state.server_uuid for m in situation.term.acknowledgers)
+    with_sidecar = registered and not witness_plan.sidecar_missed_failover(situation, state, primary)
+    gtids = state.received if with_sidecar else state.stored
+    return lineage.ahead(gtids, primary, situation.facts_of(primary.name).promotions)

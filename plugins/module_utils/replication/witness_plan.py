@@ -9,6 +9,7 @@ from typing import Iterable, Iterator, Optional, Sequence
 from ..gtid import GtidSet
 from ..refusal import Reason
 from ..server.state import REPLICA, WITNESS, Member, NoAnswer, ServerState, TermRow, database_servers
+from ..topology import lineage
 from . import steps
 from .situation import DesiredState, Situation
 
@@ -45,7 +46,17 @@ def base_of_quorum(situation: Situation, primary: ServerState, desired: Sequence
     return base(primary, [situation.observation.by_uuid(m.server_uuid) for m in situation.term.acknowledging_servers])
 
 
-def reset_unrecorded_sidecar(state: ServerState) -> Optional[steps.Step]:
+def sidecar_missed_failover(situation: Situation, state: ServerState, primary: ServerState) -> bool:
+    """Return whether the sidecar has transactions that a failover dropped, and its server has executed all the rest."""
+    sidecar, promotions = state.recorded_sidecar, situation.facts_of(primary.name).promotions
+    if sidecar is None or sidecar.follows(primary.server_uuid):
+        return False
+    return bool(lineage.abandoned(sidecar.received, state.executed, promotions))
+
+
+def reset_stale_sidecar(situation: Situation, state: ServerState, primary: ServerState) -> Optional[steps.Step]:
+    if sidecar_missed_failover(situation, state, primary):
+        return steps.ResetWitness(state.name, state.server_uuid, "it missed a failover")
     if isinstance(state.sidecar, ServerState) and state.sidecar.receiver and not state.recorded_sidecar:
         return steps.ResetWitness(state.name, state.server_uuid, "no membership record lists it")
     return None
