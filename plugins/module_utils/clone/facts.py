@@ -82,6 +82,11 @@ def is_alive(session: Session, progress: Progress, *, within: float) -> bool:
     return bool(row["there"]) and bool(row["since"])
 
 
+def is_recipient(session: Session, progress: Progress, *, within: float) -> bool:
+    """Return whether a remote clone is replacing this server's data now."""
+    return progress.source != LOCAL and is_alive(session, progress, within=within)
+
+
 def read_clone_facts(
     session: Session,
     clone_user: str,

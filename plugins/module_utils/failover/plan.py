@@ -821,6 +821,15 @@ def _attached(state: ServerState, primary_uuid: str) -> bool:
     )
 
 
+def check_accounts(start: Start, replicas: Sequence[ServerState], locked: Sequence[str]) -> Optional[Refusal]:
+    """These servers first log in to the target when nothing can be rolled back, and no unlock could commit."""
+    if not locked or len(replicas) - len(locked) >= start.term.k:
+        return None
+    message = f"too few servers could replicate from {start.target}. Locked accounts: {', '.join(locked)}"
+    hint = f"On {start.old_primary}, run ALTER USER 'user'@'host' ACCOUNT UNLOCK for their rows in mysql.user."
+    return make_refusal(make_reason("replication_account_locked", message, hint, accounts=locked))
+
+
 def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]]) -> Optional[Refusal]:
     """Refuse a switchover, before any change, if long transactions would delay blocking writes. List them."""
     if not blockers:

@@ -14,7 +14,7 @@ from typing import Any, Mapping, Optional, Sequence
 from ..errors import HaError, combine_errors
 from ..gtid import GtidSet
 from ..journal import END
-from ..refusal import Refusal, make_reason
+from ..refusal import Refusal
 from ..server.locks import CAUGHT_UP
 from ..server.session import StatementFailed
 from ..server.state import Member, Observation, ServerState
@@ -50,7 +50,9 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
     target = states[start.target]
     ahead = plan.replicas_to_repoint_early(start, observation, start.target)
     if len(ahead) < start.term.k:
-        _check_accounts(run, start, [states[n] for n in (start.old_primary, *start.acknowledgers) if n != target.name])
+        replicas = [states[n] for n in (start.old_primary, *start.acknowledgers) if n != target.name]
+        if refusal := plan.check_accounts(start, replicas, run.effects.locked_accounts(start.old_primary, replicas)):
+            run.refuse(refusal)
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
     moved: Sequence[str] = ()
     blocked = False
@@ -105,15 +107,6 @@ def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
         again = run.effects.blockers(start.old_primary, run.request.block_budget)
         found = [each for each in again if each["thread"] in threads]
     return found
-
-
-def _check_accounts(run: Run, start: Start, replicas: Sequence[ServerState]) -> None:
-    """These servers first log in to the target when nothing can be rolled back, and no unlock could commit."""
-    locked = run.effects.locked_accounts(start.old_primary, replicas)
-    if locked and len(replicas) - len(locked) < start.term.k:
-        message = f"too few servers could replicate from {start.target}. Locked accounts: {', '.join(locked)}"
-        hint = f"On {start.old_primary}, run ALTER USER ... ACCOUNT UNLOCK for each. Then run again."
-        run.refuse(Refusal((make_reason("replication_account_locked", message, hint, accounts=locked),)))
 
 
 def _wait_for_event_records(run: Run, start: Start) -> None:

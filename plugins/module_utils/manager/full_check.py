@@ -17,8 +17,7 @@ import random
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from ..clone.facts import is_alive, read_progress
-from ..clone.progress import LOCAL
+from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
 from ..refusal import Reason
 from ..server import host_report, keeper_report, schema, service_versions
@@ -153,9 +152,7 @@ def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) ->
     for state in others:
         session = pool.session(state.name)
         clone = _read(functools.partial(read_progress, session, within=TIMEOUT))
-        if clone is None or clone.source == LOCAL:
-            continue
-        if _read(functools.partial(is_alive, session, clone, within=TIMEOUT)):
+        if clone is not None and _read(functools.partial(is_recipient, session, clone, within=TIMEOUT)):
             share = f", {100 * clone.data // clone.estimate} %" if clone.estimate else ""
             doing[state.name] = f"is being cloned from {clone.source}{share}"
     return doing

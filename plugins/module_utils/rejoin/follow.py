@@ -29,8 +29,7 @@ import socket
 import time
 from typing import Callable, Optional, Sequence
 
-from ..clone.facts import is_alive, read_progress
-from ..clone.progress import LOCAL
+from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet
@@ -270,7 +269,7 @@ class RejoinService:
     # --- without errant transactions ---------------------------------------------------------------------------------
     def _start_replication(self, state: ServerState, found: Replica) -> str:
         clone = read_progress(self._session, within=STATEMENT_WITHIN)
-        if clone.source != LOCAL and is_alive(self._session, clone, within=STATEMENT_WITHIN):
+        if is_recipient(self._session, clone, within=STATEMENT_WITHIN):
             self._log("this server is being cloned: that run will start replication")
             return ""  # replication threads can block the restart that ends the clone
         primary, pending = found.primary, self._pending(state)

@@ -6,9 +6,8 @@ The table list is read on servers that hold data and could become the primary. E
 
 from __future__ import annotations
 
-from ..clone.facts import is_alive, read_progress
+from ..clone.facts import is_recipient, read_progress
 from ..clone.plan import emptied_by_failed_clone
-from ..clone.progress import LOCAL
 from ..mysql_errors import ER
 from ..server import schema, witness
 from ..server.deadline import Deadline, StallTimeout
@@ -77,7 +76,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
     accounts = read_account_locks(session, prefix, within=deadline.left)
     dumps = session.query(DUMP_THREADS, (prefix, prefix), within=deadline.left)
     clone = read_progress(session, within=deadline.left)
-    cloning = clone.source if clone.source != LOCAL and is_alive(session, clone, within=deadline.left) else ""
+    cloning = clone.source if is_recipient(session, clone, within=deadline.left) else ""
     return ServerFacts(
         without_primary_key=unfit.without_primary_key,
         not_innodb=unfit.not_innodb,

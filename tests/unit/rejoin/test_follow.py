@@ -11,6 +11,7 @@ from typing import Any
 from unittest import mock
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import (
     COMPLETED,
     LOCAL,
@@ -184,7 +185,7 @@ def test_server_without_errant_gtids_replicates_without_semi_sync(scene: Any) ->
 )
 def test_only_a_running_remote_clone_keeps_it_from_replicating(scene, monkeypatch, source, alive, replicates):
     monkeypatch.setattr(follow, "read_progress", lambda *_args, **_kwargs: Progress(RUNNING, "now", source))
-    monkeypatch.setattr(follow, "is_alive", lambda *_args, **_kwargs: alive)
+    monkeypatch.setattr(clone_facts, "is_alive", lambda *_args, **_kwargs: alive)
     assert scene.service.run() == 0
     assert (scene.log != ["lock", "release"]) == replicates
 

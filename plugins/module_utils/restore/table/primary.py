@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import abc
 import os
 from typing import Mapping, Optional, TypeVar, cast
 
@@ -36,7 +37,7 @@ _COUNT_TIMEOUT = StallTimeout(600)
 Self = TypeVar("Self", bound="PrimaryConnection")
 
 
-class PrimaryConnection:
+class PrimaryConnection(abc.ABC):
     """A connection to the local server, which must be the primary. Use it as a context manager."""
 
     def __init__(self, login: Login, subject: str, *, within: float) -> None:
@@ -62,8 +63,9 @@ class PrimaryConnection:
     def __exit__(self, *_error: object) -> None:
         self.session.close()
 
+    @abc.abstractmethod
     def abort(self) -> bool:
-        raise NotImplementedError
+        """Drop what an unfinished recovery has left on the primary. Return whether there was anything."""
 
     def _term(self) -> Optional[int]:
         """Return this primary's term; None in a replication group, where any membership record predates the group."""
