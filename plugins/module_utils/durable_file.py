@@ -10,9 +10,10 @@ from __future__ import annotations
 import contextlib
 import errno
 import fcntl
+import json
 import os
 import stat
-from typing import Iterator, Optional
+from typing import Any, Iterator, Optional
 
 # A user with write access to the directory could replace a file with a symlink or a hard link, and so make the process
 # that opens it, possibly root, write to any file.
@@ -177,6 +178,16 @@ def replace(path: str, text: str, *, mode: int = 0o600) -> DurableFile:
         created.close()
         raise
     return created
+
+
+def read_json_or_empty(path: str) -> dict[str, Any]:
+    """Return the JSON object in a file that may be missing, unreadable or invalid. It is empty in those cases."""
+    try:
+        with open(path, encoding="utf-8") as stream:
+            document = json.load(stream)
+    except (OSError, ValueError):
+        return {}
+    return document if isinstance(document, dict) else {}
 
 
 def read_complete_lines(handle: int) -> Iterator[str]:

@@ -68,7 +68,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "housekeeping": _READING | {"config_file"},
     "certificates": _READING | {"config_file", "durable_file", "housekeeping"},
     "flow_control": frozenset({"base", "server", "atomic_json"}),
-    "clone": _READING,
+    "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"},

@@ -22,6 +22,7 @@ from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..server import replica_threads, restart_loop, xa
 from ..server.dialect import SUPER_READ_ONLY
+from ..server.executed import read_executed
 from ..server.session import CloneLogin, ConnectFailed, Session, StatementFailed
 from . import progress as clone_progress
 from .facts import is_alive, read_progress
@@ -244,7 +245,7 @@ def prepare(
     :raises HaError: ``another_server``, ``server_is_writable``, ``still_acknowledges``.
     """
     _check_recipient(recipient, recipient_uuid, within)
-    held = GtidSet.parse(str(donor.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    held = read_executed(donor, within=within)
     before = read_progress(recipient, within=within).began
     host, port = donor_address
     _stop_replication(recipient, within)
@@ -538,7 +539,7 @@ def finish(session: Session, begun: PreparedClone, *, within: float) -> CloneRes
     :raises HaError: ``clone_incomplete``.
     """
     seen = read_progress(session, within=within)
-    executed = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    executed = read_executed(session, within=within)
     copied = GtidSet.parse(seen.executed)
     missing = (GtidSet.parse(begun.held) | copied) - executed
     if seen.state != COMPLETED or missing:

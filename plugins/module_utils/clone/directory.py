@@ -14,6 +14,7 @@ import os
 import time
 from typing import Any, Callable, Mapping, Optional
 
+from .. import durable_file
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Refusal
@@ -226,28 +227,16 @@ def sync_tree(path: str) -> None:
     """
     try:
         for directory, _directories, _names in os.walk(path):
-            _sync_directory(directory)
-        _sync_directory(os.path.dirname(path) or "/")
+            durable_file.sync_directory(directory)
+        durable_file.sync_directory(os.path.dirname(path) or "/")
     except OSError as error:
         raise _unwritable(path, error) from error
 
 
-def _sync_directory(path: str) -> None:
-    handle = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
-
-
 def read_record(path: str) -> Optional[dict[str, Any]]:
     """Return the clone record of a directory; None if it is missing or unreadable."""
-    try:
-        with open(record_path(path), encoding="utf-8") as file:
-            found = json.load(file)
-    except (OSError, ValueError):
-        return None
-    return found if isinstance(found, dict) and found.get("format") == plan.FORMAT else None
+    record = durable_file.read_json_or_empty(record_path(path))
+    return record if record.get("format") == plan.FORMAT else None
 
 
 def write_record(path: str, record: Mapping[str, Any]) -> None:
@@ -270,7 +259,7 @@ def write_record(path: str, record: Mapping[str, Any]) -> None:
             with contextlib.suppress(OSError):
                 os.unlink(temporary)
             raise
-        _sync_directory(os.path.dirname(target) or "/")
+        durable_file.sync_directory(os.path.dirname(target) or "/")
     except OSError as error:
         raise _unwritable(path, error) from error
 

@@ -13,6 +13,7 @@ import json
 import os
 from typing import Any, Mapping, Optional
 
+from .. import durable_file
 from . import state_file
 
 FORMAT = 3
@@ -121,14 +122,14 @@ class Checkpoint:
         """Return the state of an earlier run or invocation with this fingerprint; None to start over."""
         # If it is missing or has another format, everything is compared again, which is always safe.
         inline = None if self._inline_state == _IN_FILE else self._inline_state
-        state = state_from(inline or state_file.read(self._path))
+        state = state_from(inline or durable_file.read_json_or_empty(self._path))
         if state is None or state.question != asked:
             return None
         return state if self._inline_state or 0 <= now - state.saved_at <= oldest else None
 
     def position(self) -> Optional[tuple[str, int, Optional[TablePosition]]]:
         """Return how far the stored run has come; None if there is none."""
-        state = state_from(state_file.read(self._path))
+        state = state_from(durable_file.read_json_or_empty(self._path))
         return (state.question, len(state.done), state.place) if state else None
 
     def for_next_invocation(self, state: State) -> Mapping[str, Any]:

@@ -33,7 +33,7 @@ from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
 from ..rows.confirmation import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..rows.layout import BYTES, ColumnFacts
-from ..server.executed import executed, wait_executed
+from ..server.executed import executed, read_executed, wait_executed
 from ..server.session import Session, StatementFailed
 from .findings import EXTRA, MISSING, VALUE, Difference
 from .queries import Key, Rows, Table
@@ -288,7 +288,7 @@ def is_ahead(primary: Session, replica: Session, limits: Limits, timeout: float)
 
     :raises StatementFailed: a query failed.
     """
-    replica_gtids = GtidSet.parse(executed(replica, within=limits.statement))
+    replica_gtids = read_executed(replica, within=limits.statement)
     expected = replica_gtids - limits.errant.get(replica.name, EMPTY)
     return not wait_executed(primary, str(expected), timeout=timeout, statement=limits.statement)
 

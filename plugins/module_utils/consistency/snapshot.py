@@ -24,7 +24,7 @@ from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..replication import repoint
 from ..server.deadline import Deadline
-from ..server.executed import executed, wait_executed
+from ..server.executed import executed, read_executed, wait_executed
 from ..server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ..server.session import Session, StatementFailed
 from ..server.state import ON
@@ -231,7 +231,7 @@ def _open_in_group(
         if not wait_executed(member, gtids, timeout=LOCK_TIMEOUT, statement=statement):
             raise _lagging_error(member.name, f"the primary's last transactions within {LOCK_TIMEOUT} s")
         member.execute(START_SNAPSHOT, within=statement)
-        if moved := GtidSet.parse(executed(member, within=statement)) - GtidSet.parse(gtids):
+        if moved := read_executed(member, within=statement) - GtidSet.parse(gtids):
             raise HaError(
                 "replica_moved",
                 f"cannot take a snapshot on {member.name}: it has applied {moved}, which the primary lacks",

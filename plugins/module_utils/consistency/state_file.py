@@ -45,16 +45,6 @@ def lock_directory(directory: str, cluster: str) -> Iterator[None]:
         os.close(handle)
 
 
-def read(path: str) -> dict[str, Any]:
-    """Return the stored state; an empty dict if the file is missing or invalid."""
-    try:
-        with open(path, encoding="utf-8") as stream:
-            state = json.load(stream)
-    except (OSError, ValueError):
-        return {}
-    return state if isinstance(state, dict) else {}
-
-
 def write(path: str, state: Mapping[str, Any]) -> None:
     """Replace the file atomically.
 

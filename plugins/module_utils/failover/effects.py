@@ -24,7 +24,7 @@ from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
 from ..server.disk_full import binlog_waits_for_space
-from ..server.executed import wait_executed
+from ..server.executed import read_executed, wait_executed
 from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
 from ..server.read_lock import HOLDER_TIMEOUT
@@ -612,8 +612,7 @@ class LiveEffects:
         )
 
     def executed(self, name: str) -> GtidSet:
-        row = self._session(name).one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._deadline)
-        return GtidSet.parse(str(row["gtids"]))
+        return read_executed(self._session(name), within=self._deadline)
 
     def write_term(self, name: str, row: TermRow, wait: float) -> None:
         """Write the membership record, the new primary's first transaction. On return, k semi-sync replicas have it."""

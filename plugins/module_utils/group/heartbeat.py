@@ -6,9 +6,8 @@ The rows replicate, so they also give each member's lag, and the write outage of
 
 from __future__ import annotations
 
-from ..mysql_errors import ER
-from ..server.schema import SCHEMA
-from ..server.session import Session, StatementFailed
+from ..server.schema import SCHEMA, query_if_exists
+from ..server.session import Session
 from .state import Heartbeat
 
 INTERVAL = 0.5
@@ -36,12 +35,7 @@ _WRITE = f"""INSERT INTO {TABLE} (server_uuid, sequence, first_written_at, writt
 
 def read(session: Session, *, within: float) -> tuple[Heartbeat, ...]:
     """Return the heartbeats that this member has applied, oldest first."""
-    try:
-        rows = session.query(_READ, within=within)
-    except StatementFailed as error:
-        if error.errno in ER.TABLE_MISSING:
-            return ()
-        raise
+    rows = query_if_exists(session, _READ, within=within) or ()
     return tuple(
         Heartbeat(row["server_uuid"], int(row["sequence"]), float(row["first_written_at"]), float(row["written_at"]))
         for row in rows

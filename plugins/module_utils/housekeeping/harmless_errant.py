@@ -13,7 +13,7 @@ from typing import Callable, Optional
 
 from ..gtid import EMPTY, GtidSet
 from ..server import binlog_listing, locks, schema
-from ..server.executed import executed
+from ..server.executed import read_executed
 from ..server.session import ConnectFailed, Row, Session, get_dialect
 from ..server.state import REPLICA, Member
 from .config import WITHIN
@@ -100,7 +100,7 @@ class HarmlessErrant:
         return False
 
     def _pass_on(self, local: Session, peer: Session, new: GtidSet) -> None:
-        lacking = new - GtidSet.parse(executed(peer, within=WITHIN))
+        lacking = new - read_executed(peer, within=WITHIN)
         if 0 < len(lacking - self._examined) <= MOST:
             self._harmless |= find_harmless(local, lacking - self._examined, self._since)
             self._examined |= lacking

@@ -14,7 +14,7 @@ from .. import durable_file, relay_log_report
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import out_of_band_heartbeat, receiver_checkpoint, schema
-from ..server.executed import executed
+from ..server.executed import read_executed
 from ..server.keeper_report import Problem
 from ..server.session import Row, Session
 from ..server.state import ON, WITNESS, Contact, Member, ReceiverCheckpoint
@@ -201,7 +201,7 @@ class CheckpointWriter(Worker):
     def _ask_primary(self, primary: Member) -> None:
         with contextlib.closing(self._connect(primary)) as session:
             row = session.one(_OWN_HEARTBEAT, within=QUERY_TIMEOUT)
-            gtids = GtidSet.parse(executed(session, within=QUERY_TIMEOUT))
+            gtids = read_executed(session, within=QUERY_TIMEOUT)
         if row:
             uuid, active = str(row["server_uuid"]), bool(row["source_active"])
             self._tracker.record_primary(PrimarySample(uuid, int(row["term"]), int(row["sequence"]), active, gtids))

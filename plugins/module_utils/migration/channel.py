@@ -15,7 +15,7 @@ from ..replication import semi_sync
 from ..replication.repoint import POLL_EVERY, receiver_options
 from ..server import replica_threads
 from ..server.deadline import Deadline
-from ..server.executed import executed, wait_executed
+from ..server.executed import read_executed, wait_executed
 from ..server.session import Login, Session
 from ..server.state import MIGRATION_CHANNEL, Member
 from .model import QUICKLY, WITHIN
@@ -114,7 +114,7 @@ def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
     """
     left, since = len(gtids) + 1, time.monotonic()
     while not wait_executed(member, str(gtids), timeout=_POLL_INTERVAL, statement=min(max(stall, QUICKLY), WITHIN)):
-        missing, status = gtids - GtidSet.parse(executed(member, within=WITHIN)), _status(member)
+        missing, status = gtids - read_executed(member, within=WITHIN), _status(member)
         if len(missing) < left:
             left, since = len(missing), time.monotonic()
         error = status.get("Last_SQL_Error") or status.get("Last_IO_Error")
@@ -132,7 +132,7 @@ def wait_for(member: Session, gtids: GtidSet, *, stall: float) -> None:
 
 def catch_up(source: Session, replicas: Sequence[Session], stall: float) -> GtidSet:
     """Wait until the replicas have executed what their source has now, and return that."""
-    gtids = GtidSet.parse(executed(source, within=WITHIN))
+    gtids = read_executed(source, within=WITHIN)
     for each in replicas:
         wait_for(each, gtids, stall=stall)
     return gtids

@@ -17,7 +17,7 @@ from ..gtid import GtidSet
 from ..recovery.checkpoint_file import progress
 from ..recovery.model import REGISTERED, SEEDED, Checkpoint
 from ..server import scheduled_events
-from ..server.executed import executed
+from ..server.executed import read_executed
 from ..server.session import Session
 from . import channel, fencing, opening, reverse, rollback
 from .model import CLOSED, CUT_OVER, FENCED, INTERNAL, PREPARED, QUICKLY, Migration
@@ -103,7 +103,7 @@ def _move_writes(migration: Migration, checkpoint: Checkpoint) -> dict[str, Any]
 
 def _require_no_more(servers: Sequence[Session], expected: GtidSet) -> None:
     for each in servers:
-        more = GtidSet.parse(executed(each, within=QUICKLY)) - expected
+        more = read_executed(each, within=QUICKLY) - expected
         if more:
             raise HaError(
                 "migration_differs",

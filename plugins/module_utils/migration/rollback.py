@@ -19,7 +19,7 @@ from ..recovery.model import SEEDED, Checkpoint
 from ..replication import receivers, repoint, semi_sync
 from ..replication.run import LOCK_WAIT
 from ..server import scheduled_events
-from ..server.executed import executed
+from ..server.executed import read_executed
 from ..server.locks import Locks
 from ..server.schema import SCHEMA
 from ..server.session import Session
@@ -143,8 +143,8 @@ class _Cluster:
         """Ensure that the source has every application write so far, and return the primary's transactions."""
         if channel.exists(self._source):
             return channel.catch_up(self.primary, [self._source], stall)
-        gtids = GtidSet.parse(executed(self.primary, within=WITHIN))
-        lacking = gtids - GtidSet.parse(executed(self._source, within=WITHIN)) - self.internal
+        gtids = read_executed(self.primary, within=WITHIN)
+        lacking = gtids - read_executed(self._source, within=WITHIN) - self.internal
         if lacking:
             member = self._pool.member(self.primary.name)
             session = Session.connect(member.name, member.host, member.replication_port, self._login, within=QUICKLY)
@@ -184,7 +184,7 @@ class _Cluster:
             raise
 
     def _require_no_more(self, gtids: GtidSet) -> None:
-        theirs = GtidSet.parse(executed(self._source, within=WITHIN))
+        theirs = read_executed(self._source, within=WITHIN)
         more = {
             name: each.received - gtids - theirs
             for name, each in self._pool.observe(list(self.observation.states), within=QUICKLY).states.items()

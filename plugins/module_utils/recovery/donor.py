@@ -17,10 +17,9 @@ from ..clone.facts import read_clone_facts
 from ..errors import HaError
 from ..group import metadata
 from ..group.state import RECOVERY_PREFIX
-from ..mysql_errors import ER
 from ..restore.instance import RestoredCopy
 from ..server import accounts, event_states, scheduled_events, schema
-from ..server.session import LOCAL_USER, ConnectFailed, Login, Session, StatementFailed
+from ..server.session import LOCAL_USER, ConnectFailed, Login, Session
 from ..server.state import TermRow
 from ..sql_text import identifier
 from .local_host import read_peers
@@ -74,13 +73,8 @@ def read_source(copy: RestoredCopy) -> dict[str, Any]:
 
 
 def _term(session: Session) -> Optional[TermRow]:
-    try:
-        row = session.one(schema.SELECT_TERM, within=_WITHIN)
-    except StatementFailed as error:
-        if error.errno not in ER.TABLE_MISSING:
-            raise
-        return None
-    return schema.term_from_row(row) if row else None
+    rows = schema.query_if_exists(session, schema.SELECT_TERM, within=_WITHIN)
+    return schema.term_from_row(rows[0]) if rows else None
 
 
 def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> dict[str, Any]:

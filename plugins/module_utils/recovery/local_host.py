@@ -6,10 +6,10 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import glob
-import json
 import os
 from typing import Any, Iterator, Mapping, Optional
 
+from .. import durable_file
 from ..backup import programs
 from ..backup.manifest import SETTINGS
 from ..backup.names import binlog_sort_key
@@ -180,8 +180,4 @@ def _last_logged(local: LocalHost) -> GtidSet:
 
 
 def json_field(path: str, name: str) -> str:
-    try:
-        with open(path, encoding="utf-8") as file:
-            return str(json.load(file)[name])
-    except (OSError, ValueError, KeyError, TypeError):
-        return ""
+    return str(durable_file.read_json_or_empty(path).get(name, ""))

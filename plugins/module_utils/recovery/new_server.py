@@ -13,11 +13,10 @@ from ..clone.plan import MARGIN, SPARE
 from ..errors import HaError, defect
 from ..fault_points import reach
 from ..group import metadata
-from ..gtid import GtidSet
 from ..refusal import Reason, Refusal
 from ..server import scheduled_events, schema
 from ..server.account_change import without_binlog
-from ..server.executed import executed
+from ..server.executed import read_executed
 from ..server.read import read_state
 from ..server.session import CloneLogin, Login, Session
 from ..server.state import Member, ServerState, TermRow
@@ -64,7 +63,7 @@ def clone(
         session = _run_clone(local, session, host.server_uuid, donor, throttle, on_progress)
     with contextlib.closing(session):
         copy.finish(session, begun, within=WITHIN)
-        more = GtidSet.parse(executed(session, within=WITHIN)) - checkpoint.base
+        more = read_executed(session, within=WITHIN) - checkpoint.base
     if more:
         raise HaError(
             "clone_incomplete",

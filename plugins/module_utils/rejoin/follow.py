@@ -35,6 +35,7 @@ from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet
 from ..replication import receivers, repoint
 from ..server.accounts import replication_user
+from ..server.executed import read_executed
 from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
@@ -392,7 +393,7 @@ def _cloned_at(session: Session) -> float:
 
 
 def _executed(session: Session) -> GtidSet:
-    return GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=STATEMENT_WITHIN)["gtids"]))
+    return read_executed(session, within=STATEMENT_WITHIN)
 
 
 _log = stdout_log("rejoin")

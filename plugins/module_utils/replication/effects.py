@@ -19,6 +19,7 @@ from ..server import schema
 from ..server.applier_progress import StallTimer
 from ..server.deadline import Deadline
 from ..server.dialect import SUPER_READ_ONLY
+from ..server.executed import read_executed
 from ..server.pool import in_parallel
 from ..server.session import CloneLogin, Row, Session, StatementFailed
 from ..server.state import OFF, ON, PENDING, ServerState
@@ -552,5 +553,4 @@ class StepExecutor:
         return int(self._status(session, "rpl_semi_sync_source_no_tx"))
 
     def _executed(self, session: Session) -> GtidSet:
-        row = session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._options.statement)
-        return GtidSet.parse(str(row["gtids"]))
+        return read_executed(session, within=self._options.statement)

@@ -15,7 +15,7 @@ from ..backup.workers import Meter
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..replication import repoint
-from ..server.executed import executed, wait_executed
+from ..server.executed import read_executed, wait_executed
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import OFF, Member
@@ -48,8 +48,8 @@ def wait_until_caught_up(
     :returns: that GTID set.
     :raises HaError: ``copy_stands_still``, ``applier_broken``.
     """
-    target_gtids = GtidSet.parse(executed(primary, within=within))
-    left = len(target_gtids - GtidSet.parse(executed(copy, within=within)))
+    target_gtids = read_executed(primary, within=within)
+    left = len(target_gtids - read_executed(copy, within=within))
     total, last_progress, pages = left, time.monotonic(), None
     meter = Meter(on_progress, f"catching up with {primary.name}", total, "transactions")
     while not wait_executed(copy, str(target_gtids), timeout=_POLL_INTERVAL, statement=within):

@@ -18,7 +18,7 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..server import replica_threads
-from ..server.executed import executed, wait_executed
+from ..server.executed import read_executed, wait_executed
 from ..server.session import Session
 from ..sql_text import identifier
 from . import clients
@@ -132,7 +132,7 @@ class Replay:
         self._check_gtids()
 
     def _applied(self) -> GtidSet:
-        return GtidSet.parse(executed(self._session, within=self._within))
+        return read_executed(self._session, within=self._within)
 
     def _wait(self, check: Callable[[], None]) -> None:
         """Wait for the target GTID set. ``check`` is called on each poll and raises if the replay has failed."""

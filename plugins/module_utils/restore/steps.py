@@ -28,6 +28,7 @@ from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server import scheduled_events
 from ..server import xa as server_xa
+from ..server.executed import read_executed
 from ..server.session import Session
 from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
 from .backup_files import BackupFiles, damaged
@@ -375,7 +376,7 @@ def _enable_accounts(
     session: Session, full: manifest.Manifest, copy: RestoredCopy, cluster: str, within: float, tables: Sequence[str]
 ) -> None:
     """Check that gtid_executed matches the manifest, enable the grant tables and create the operator's account."""
-    executed_gtids = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    executed_gtids = read_executed(session, within=within)
     if executed_gtids != full.gtids:
         raise HaError(
             "replay_inexact",

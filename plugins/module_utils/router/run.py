@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import hashlib
 import json
@@ -55,9 +54,10 @@ def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool)
     arguments = plan.arguments(sidecar, release, login.user, login.ca)
     digest = hashlib.sha256(json.dumps([seen.identity, arguments, login.password, release[:2]]).encode()).hexdigest()
     config, record = (os.path.join(sidecar.directory, name) for name in (CONFIG, RECORD))
-    state = _json(os.path.join(sidecar.directory, "data", "state.json")).get("metadata-cache", {})
-    remembered = [each.removeprefix("mysql://") for each in state.get("cluster-metadata-servers", ())]
-    current_digest = _json(record).get("digest", "") if os.path.exists(config) else ""
+    state = durable_file.read_json_or_empty(os.path.join(sidecar.directory, "data", "state.json"))
+    servers = state.get("metadata-cache", {}).get("cluster-metadata-servers", ())
+    remembered = [each.removeprefix("mysql://") for each in servers]
+    current_digest = durable_file.read_json_or_empty(record).get("digest", "") if os.path.exists(config) else ""
     why, endpoints = plan.why_bootstrap(digest, current_digest, seen, remembered), plan.endpoints(sidecar, release)
     if why and not check_only:
         server = f"--bootstrap=mysql://{urllib.parse.quote(login.user, safe='')}@{seen.primary}"
@@ -98,12 +98,6 @@ def _run_router(program: str, arguments: Sequence[str], stdin: str = "") -> str:
         next_step = "Check that MySQL Router is installed." if done.error else "Fix the reported error, then run again."
         raise HaError("router_failed", f"{program}: {done.cause[-600:]}", next_step=next_step)
     return done.stdout
-
-
-def _json(path: str) -> dict[str, Any]:
-    with contextlib.suppress(OSError, ValueError), open(path, encoding="utf-8") as file:
-        return dict(json.load(file))
-    return {}
 
 
 def _changed_at(path: str) -> float:

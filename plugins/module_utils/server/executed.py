@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+from ..gtid import GtidSet
 from .session import Session
 
 _MAX_EXECUTION_TIME_MS = 4_294_967_295
@@ -12,6 +13,10 @@ _MAX_EXECUTION_TIME_MS = 4_294_967_295
 def executed(session: Session, *, within: float) -> str:
     """Return the server's current ``gtid_executed``, as the server formats it."""
     return str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"])
+
+
+def read_executed(session: Session, *, within: float) -> GtidSet:
+    return GtidSet.parse(executed(session, within=within))
 
 
 def wait_executed(session: Session, gtids: str, *, timeout: float, statement: float) -> bool:

@@ -5,9 +5,8 @@ from __future__ import annotations
 
 import functools
 
-from ..mysql_errors import ER
 from ..server import schema
-from ..server.session import Session, StatementFailed
+from ..server.session import Session
 from ..server.state import GIVEN_UP, WITHDRAWN, Observation
 from .lineage import TERMS_PER_TIMELINE
 from .observe import Members
@@ -23,14 +22,8 @@ _NEXT_TERM = schema.SELECT_TERM.replace("ORDER BY revision DESC", "WHERE term > 
 
 def read_withdrawals(session: Session, *, within: float) -> tuple[Withdrawal, ...]:
     """Return the withdrawn proofs of the current timeline, oldest first; none if the schema does not exist yet."""
-    try:
-        rows = session.query(_SELECT, within=within)
-    except StatementFailed as error:
-        if error.errno in ER.TABLE_MISSING:
-            return ()
-        raise
     found = []
-    for row in rows:
+    for row in schema.query_if_exists(session, _SELECT, within=within) or ():
         following = session.one(_NEXT_TERM, (row["term"],), within=within)
         promotion = schema.term_from_row(following) if following else None
         entry = promotion.entry(row["server_uuid"]) if promotion else None

@@ -18,10 +18,9 @@ from ...clone.facts import read_clone_facts
 from ...clone.progress import Progress
 from ...errors import HaError, defect
 from ...fault_points import reach
-from ...gtid import GtidSet
 from ...mysql_errors import ER
 from ...server.deadline import StallTimeout
-from ...server.executed import executed
+from ...server.executed import read_executed
 from ...server.session import CloneLogin, Session
 from .. import tablespace_keyring
 from ..manifest import SETTINGS, File
@@ -130,7 +129,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
     if isinstance(done, PreparedClone):
         raise defect("following the clone returned before the clone had finished")
     cloned = finish(done, begun, within=StallTimeout(start))
-    gtids = GtidSet.parse(executed(done, within=start))
+    gtids = read_executed(done, within=start)
     done.close()
     if gtids != cloned.executed:
         raise HaError(
@@ -147,7 +146,7 @@ def read_copy(job: BackupJob, server: ScratchMysqld) -> BackupResult:
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(job.workers))
         sessions = [stack.enter_context(each) for each in opened]
-        gtids = GtidSet.parse(executed(sessions[0], within=within))
+        gtids = read_executed(sessions[0], within=within)
         try:
             tables = table_checksums.tables(
                 sessions,

@@ -16,7 +16,7 @@ from ...errors import HaError
 from ...gtid import GtidSet
 from ...mysql_errors import ER
 from ...server import processlist_query, xa
-from ...server.executed import executed
+from ...server.executed import read_executed
 from ...server.read_lock import LOCK_TIMEOUT, START_SNAPSHOT, LockPolicy, commits_blocked, release_lock
 from ...server.session import Session, StatementFailed
 
@@ -140,7 +140,7 @@ def open_together(
             reader.execute(START_SNAPSHOT, within=within)
         program.start()
         _wait_for(locker, program, user, within, sleep)
-        gtids, xids = GtidSet.parse(executed(locker, within=within)), xa.prepared(locker, within=within)
+        gtids, xids = read_executed(locker, within=within), xa.prepared(locker, within=within)
         return Snapshot(gtids, None if xids is None else xa.count_changes(locker, xids, within=within))
 
 

@@ -15,7 +15,7 @@ from typing import Mapping, Optional
 from ...clone.facts import read_clone_facts
 from ...errors import HaError
 from ...gtid import GtidSet
-from ...server.executed import executed
+from ...server.executed import read_executed
 from .. import packing
 from ..manifest import SETTINGS
 from ..programs import find
@@ -108,7 +108,7 @@ def import_copy(job: BackupJob, directory: str) -> BackupResult:
             packing.copy(os.path.join(parent, name), os.path.join(target, name))
     copied = _open_copy(job, job.program, variables)
     with contextlib.closing(job.connect()) as source:
-        foreign = copied.gtids - GtidSet.parse(executed(source, within=job.timeouts.statement))
+        foreign = copied.gtids - read_executed(source, within=job.timeouts.statement)
     if foreign:
         raise _unusable(
             directory,
@@ -124,7 +124,7 @@ def _open_copy(job: BackupJob, mysqld: str, variables: Mapping[str, str]) -> Bac
     with ScratchMysqld(mysqld, data, {name: variables[name] for name in SETTINGS}) as server:
         server.start("--skip-grant-tables")
         with contextlib.closing(server.session(start_within=job.timeouts.start)) as session:
-            only_in_binlog = gtids - GtidSet.parse(executed(session, within=within))
+            only_in_binlog = gtids - read_executed(session, within=within)
             if only_in_binlog:
                 session.execute("SET GLOBAL gtid_purged = %s", (f"+{only_in_binlog}",), within=within)
             session.execute("RESET REPLICA ALL", within=within)

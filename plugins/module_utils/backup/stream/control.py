@@ -3,12 +3,11 @@
 
 from __future__ import annotations
 
-import json
 import os
 import time
 from typing import Any, Callable, Mapping
 
-from ... import commands
+from ... import commands, durable_file
 from ...errors import HaError
 from ...server.deadline import Deadline
 from ..repository import Repository
@@ -25,13 +24,7 @@ def status(directory: str) -> dict[str, Any]:
 
     :raises HaError: as ``Repository.open``.
     """
-    path = os.path.join(Repository.open(directory).stream, STATUS)
-    try:
-        with open(path, encoding="utf-8") as file:
-            found = json.load(file)
-    except (OSError, ValueError):
-        return {}
-    return found if isinstance(found, dict) else {}
+    return durable_file.read_json_or_empty(os.path.join(Repository.open(directory).stream, STATUS))
 
 
 def runs(unit: str) -> bool:

@@ -13,6 +13,7 @@ from __future__ import annotations
 import os
 from typing import Any, Collection, Mapping, Optional
 
+from ... import durable_file
 from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...gtid import GtidSet
@@ -36,7 +37,7 @@ class RecentState:
         self._tables = fingerprint(**tables)
         self._changed = False
         self._path = os.path.join(directory, f"{cluster}.recent.json") if directory else ""
-        stored = state_file.read(self._path)
+        stored = durable_file.read_json_or_empty(self._path)
         if stored.get("format") != FORMAT:
             stored = {}
         windows = stored.get("windows")

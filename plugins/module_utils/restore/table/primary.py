@@ -72,12 +72,7 @@ class PrimaryConnection(abc.ABC):
         read_only = int(self.session.one("SELECT @@GLOBAL.read_only AS it", within=self.within)["it"])
         if not read_only and self.session.one(_GROUP_PRIMARY, within=self.within):
             return None
-        try:
-            own = self.session.one(schema.SELECT_OWN_TERM, within=self.within)
-        except StatementFailed as error:
-            if error.errno not in ER.TABLE_MISSING:
-                raise
-            own = {}
+        own = schema.query_if_exists(self.session, schema.SELECT_OWN_TERM, within=self.within)
         if not own or read_only:
             raise HaError(
                 "recover_not_primary",
@@ -87,7 +82,7 @@ class PrimaryConnection(abc.ABC):
                 evidence={"read_only": bool(read_only)},
                 next_step="Run the playbook again; it looks up the current primary. The status playbook also shows it.",
             )
-        return int(own["term"])
+        return int(own[0]["term"])
 
     def execute(self, sql: str) -> None:
         """Execute a statement.
