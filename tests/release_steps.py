@@ -39,7 +39,7 @@ _FEATURES = {
 _HISTORIES = "tests/unit/simulation/test_histories.py"
 _TOPOLOGIES = "tests/system/test_topologies.py"
 _ONLY_DRILLS = "test_lifecycle_drills.py"
-_LABS = {"test_awx_jobs.py": ("LAB_DB_HOSTS=4",)}
+_LABS = {"test_awx_jobs.py": ("LAB_DB_HOSTS=4",), "test_sidecar_witness.py": ("LAB_DB_HOSTS=5",)}
 _UPGRADE = ("LAB_MYSQLD=8.0", "LAB_NEXT_MYSQLD=8.4")
 _UPGRADING = {"major_upgrade": SID_80, "journey": BOOKWORM}
 

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A sidecar misses a failover. That takes five servers with k=2: LAB_DB_HOSTS=5."""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+
+import pytest
+
+from drills.ledger import check_ledger
+from drills.read_replicas.stage import eventually
+from drills.unattended.judge import rows
+from drills.witness.cases import HEALTHY_WITHIN
+from drills.witness.run import LOAD
+from drills.witness.stage import Options, Stage
+from harness import witnesses
+from harness.cluster import Cluster
+from harness.hosts import KILLED
+from harness.writer import Writer
+from lab.config import CHECKOUT, load
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+
+
+def miss_a_failover(stage):
+    """One sidecar alone receives the primary's last transactions, and is down during the failover. Return its host."""
+    late, *others = stage.databases
+
+    def only_there():
+        observation = stage.cluster.observe()[0]
+        return stage.witness(observation, late).received - observation.states[stage.first.name].executed
+
+    with contextlib.ExitStack() as until_promoted:
+        with stage.replicas_cut_off(), contextlib.ExitStack() as until_crash:
+            for name in others:
+                until_crash.enter_context(stage.witness_down(name))
+            assert eventually(only_there, bool, 30)
+            until_promoted.enter_context(stage.witness_down(late))
+            stage.inject(KILLED, stage.first.name)
+        stage.wait_for_failover(stage.first.server_uuid, HEALTHY_WITHIN)
+    return late
+
+
+def test_manager_archives_the_errant_transactions_of_a_sidecar(tmp_path):
+    if len(load().db_names) < 5:
+        pytest.skip("needs five servers: LAB_DB_HOSTS=5")
+    subprocess.run(["make", "managed"], cwd=CHECKOUT, check=True)
+    deployment = witnesses.deployed(Cluster.open(), witnesses.SIDECAR, tmp_path, mysql_ha_wait_for_replica_count=2)
+    with deployment as (cluster, playbooks):
+        writer = Writer(cluster.access, tmp_path, load=LOAD)
+        stage = Stage(cluster, writer, playbooks, witnesses.SIDECAR, Options(0, 0, ""))
+        stage.manager.ready(stage.first.name)
+        with writer:
+            stage.write(50)
+            late = miss_a_failover(stage)
+            assert late in [member.name for member in cluster.primary().term.acknowledgers]
+            stage.heal(KILLED, stage.first.name)
+            stage.wait_until_healthy(HEALTHY_WITHIN)
+        assert stage.run(late, "find", f"{witnesses.DIRECTORY}/archive", "-type", "f")
+        assert rows(check_ledger(cluster.access, stage.primary, writer))["holds"]
