@@ -41,6 +41,8 @@ releases:
         - A promotion or migration enabled scheduled events that were disabled. A failed cutover could leave the source read-only.
         - The status stayed OK while a replica lagged or servers rejected connections, and said "survived without loss" while
           no proof was possible. A switchover's outage included its preparation.
+        - While an overloaded primary missed polls, blocked commits could be shown as ``healthy``, and a partition went undetected.
+        - A sidecar witness that returned from a failover with errant transactions never acknowledged again.
         - A stalled TLS handshake, or a high connection rate, kept a new certificate from reaching the admin interface.
         - A replaced CA did not reach the backup host, which stopped archiving. Retention could make the start of a timeline
           unrestorable by time.

@@ -124,7 +124,7 @@ def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optiona
         return OPEN if moves else UNKNOWN
     if not sample.writable or sample.offline:
         return CLOSED
-    if sample.asked_at - mark.beat_from >= timing.stall:
+    if mark.heartbeat_stall >= timing.stall:
         return WAITING
     term = watched.term
     waits = sample.source_enabled and (sample.clients is None or sample.source_active)
@@ -153,7 +153,7 @@ def _committed(
 
 def _heartbeat_stall(watched: ClusterState) -> float:
     """Return for how long the primary's heartbeat has not advanced on any reachable member."""
-    seen = [m.answer.asked_at - m.beat_from for m in watched.marks.values() if isinstance(m.answer, Sample)]
+    seen = [m.heartbeat_stall for m in watched.marks.values() if isinstance(m.answer, Sample)]
     return max(min(seen, default=0.0), 0.0)
 
 

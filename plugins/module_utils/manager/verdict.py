@@ -59,6 +59,8 @@ UNKNOWN = "unknown"
 VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
 ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL)
 """The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
+BUSY_MISSES = 2
+"""The number of consecutive polls that a server may miss merely because it is busy."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -137,6 +139,7 @@ class MemberState:
       that still saw the previous progress was sent.
     * ``bare_from``, ``arrived_after``: the same two for transactions only, without replication heartbeats.
     * ``beat_from``: like ``quiet_from``, for this member's copy of the primary's heartbeat row.
+      ``beat_seen_at``: when that row was first seen. No gap in the polls resets it, so it serves only for reporting.
     * ``was_uuid``: the previous server_uuid at this address, if it has changed.
     * ``closes``: the server's last response said that it is shutting down.
     """
@@ -150,8 +153,14 @@ class MemberState:
     bare_from: float = 0.0
     arrived_after: float = -math.inf
     beat_from: float = 0.0
+    beat_seen_at: float = math.inf
     was_uuid: str = ""
     closes: bool = False
+
+    @property
+    def heartbeat_stall(self) -> float:
+        """Seconds for which the heartbeat row was unchanged at the last poll."""
+        return self.answer.asked_at - min(self.beat_from, self.beat_seen_at)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -239,7 +248,7 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
             if isinstance(mark.answer, Sample) and mark.answer.attached_to(term.primary_uuid)
         )
         # A busy replica misses a poll now and then. Its lost connection must still count as evidence of a crash.
-        busy = {name for name in result.attached if name in marks and marks[name].misses in (1, 2)}
+        busy = {name for name in result.attached if name in marks and 0 < marks[name].misses <= BUSY_MISSES}
         result = dataclasses.replace(result, attached=attached | busy)
     return result
 
@@ -284,22 +293,24 @@ def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[f
             answer=answer,
             silent_from=was.silent_from if going_on else max(answer.asked_at, began or answer.asked_at),
             misses=was.misses + 1 if going_on else 1,
+            beat_from=was.beat_from if began is None else began,
             closes=closes or was.closes,
         )
     before = was.sample if was else None
-    fresh = was is None or before is None or was.misses > 0 or late
-    if fresh or was is None or before is None:
-        quiet_from = bare_from = beat_from = answer.answered_at if began is None else max(began, answer.answered_at)
+    quiet_from = bare_from = beat_from = beat_seen_at = max(answer.answered_at, began or answer.answered_at)
+    if was and before and answer.beat == before.beat:
+        beat_seen_at = was.beat_seen_at
+        # After a longer outage of the primary, its replicas need time to reconnect.
+        beat_from = beat_from if late or was.misses > BUSY_MISSES else was.beat_from
+    if was is None or before is None or was.misses or late:
         progressed_after = arrived_after = -math.inf
     else:
-        quiet_from, progressed_after, beat_from = was.quiet_from, was.progressed_after, was.beat_from
+        quiet_from, progressed_after = was.quiet_from, was.progressed_after
         bare_from, arrived_after = was.bare_from, was.arrived_after
         if answer.progress != before.progress:
             quiet_from, progressed_after = answer.answered_at, before.asked_at
         if answer.arrived != before.arrived:
             bare_from, arrived_after = answer.answered_at, before.asked_at
-        if answer.beat != before.beat:
-            beat_from = answer.answered_at
     other = before.server_uuid if before is not None and before.server_uuid != answer.server_uuid else ""
     return MemberState(
         answer=answer,
@@ -309,6 +320,7 @@ def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[f
         bare_from=bare_from,
         arrived_after=arrived_after,
         beat_from=beat_from,
+        beat_seen_at=beat_seen_at,
         was_uuid=other or (was.was_uuid if was else ""),
     )
 
@@ -404,6 +416,8 @@ def _judge_reachable(
     if still < timing.stall:
         if not sample.source_enabled:
             return Verdict(DEGRADED, (f"{name} does not wait for semi-sync acknowledgements",))
+        if mark.heartbeat_stall >= timing.stall:
+            return Verdict(DEGRADED, (f"{name} has committed no heartbeat for {mark.heartbeat_stall:.1f} s",))
         return Verdict(HEALTHY, ())
     acks = reachable_semi_sync_replicas(watched)
     required = _required(term)

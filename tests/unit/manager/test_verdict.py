@@ -187,6 +187,44 @@ def test_replication_partition_is_detected_after_threshold(receivers: str) -> No
     assert "acknowledgements, but" in story.verdict.reasons[0] and story.verdict.evidence["wait_sessions"] == 3
 
 
+def miss_polls(story, count):
+    story.reachable = False
+    for _poll in range(count):
+        story.advance(0.5)
+        story.tick()
+    story.reachable = True
+    story.advance(0.5)
+
+
+@pytest.mark.parametrize(("missed", "late"), [(1, False), (20, False), (0, True)])
+def test_blocked_commits_are_not_healthy_after_a_gap_in_the_polls(missed, late):
+    story = healthy_cluster(cut_after=10.0)
+    story.cut_replication()
+    story.until(DEGRADED, 4.0)
+    miss_polls(story, missed)
+    assert story.tick(late=late).verdict == DEGRADED
+    assert set(story.watch(8.0 if missed > 2 else 2.0)) == {DEGRADED}, "replicas get time to reconnect"
+
+
+def test_partition_is_detected_although_the_busy_primary_misses_polls():
+    story, seen = healthy_cluster(), []
+    story.cut_replication()
+    for _round in range(4):
+        miss_polls(story, 1)
+        seen += story.watch(1.0)
+    assert REPLICATION_CUT in seen
+
+
+def test_late_tick_without_a_response_restarts_the_partition_threshold():
+    story = healthy_cluster()
+    story.cut_replication()
+    story.advance(20.0)
+    story.reachable = False
+    story.tick(late=True)
+    story.reachable = True
+    assert set(story.watch(2.5)) == {DEGRADED}
+
+
 def test_replication_partition_threshold_is_configurable() -> None:
     story = healthy_cluster(cut_after=10.0)
     story.cut_replication()
