@@ -218,6 +218,7 @@ def test_partition_is_detected_although_the_busy_primary_misses_polls():
 def test_late_tick_without_a_response_restarts_the_partition_threshold():
     story = healthy_cluster()
     story.cut_replication()
+    story.tick()
     story.advance(20.0)
     story.reachable = False
     story.tick(late=True)
