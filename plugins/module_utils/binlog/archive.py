@@ -32,6 +32,7 @@ import tempfile
 from contextlib import contextmanager
 from typing import Any, Iterator, Mapping, Optional
 
+from ..durable_file import sync_directory
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet, Interval, Origin
 from . import archive_rows, events
@@ -572,14 +573,6 @@ def _unwritable(path: str, error: OSError) -> HaError:
     )
 
 
-def _sync_directory(path: str) -> None:
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
-
-
 def _make_directories(path: str) -> None:
     """Create the directory and its missing parents with mode 0700, syncing each parent."""
     if os.path.isdir(path):
@@ -590,7 +583,7 @@ def _make_directories(path: str) -> None:
         os.mkdir(path, 0o700)
     except FileExistsError:
         return
-    _sync_directory(parent)
+    sync_directory(parent)
 
 
 @contextmanager
@@ -630,10 +623,10 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
         manifest = _write_rows(partial, manifest)
         with _new_file(os.path.join(partial, MANIFEST_NAME)) as stream:
             stream.write(json.dumps(manifest, indent=2, sort_keys=True).encode() + b"\n")
-        _sync_directory(partial)
+        sync_directory(partial)
         os.rename(partial, target)
         partial = ""
-        _sync_directory(parent)
+        sync_directory(parent)
     except OSError as error:
         if error.errno in (errno.EEXIST, errno.ENOTEMPTY):
             raise _exists_error(target, "another run created it in the meantime") from error
