@@ -54,7 +54,7 @@ def test_manager_archives_the_errant_transactions_of_a_sidecar(tmp_path):
         with writer:
             stage.write(50)
             late = miss_a_failover(stage)
-            assert late in [member.name for member in cluster.primary().term.acknowledgers]
+            assert late in [member.name for member in cluster.observe()[1].term.acknowledgers]
             stage.heal(KILLED, stage.first.name)
             stage.wait_until_healthy(HEALTHY_WITHIN)
         assert stage.run(late, "find", f"{witnesses.DIRECTORY}/archive", "-type", "f")
