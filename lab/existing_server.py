@@ -55,7 +55,7 @@ if dpkg -s mysql-server >/dev/null 2>&1; then
   DEBIAN_FRONTEND=noninteractive dpkg-reconfigure mysql-server
 else
   mysqld --initialize-insecure --user=mysql
-fi || {{ tail -n 5 /var/log/mysql/error.log; exit 1; }}
+fi || {{ grep -m1 ERROR /var/log/mysql/error.log; exit 1; }}
 rm /etc/mysql/mysql.conf.d/99-at-first.cnf
 systemctl start mysql
 mysql --no-defaults -uroot -S /run/mysqld/mysqld.sock -e "CREATE DATABASE shop;
