@@ -52,6 +52,7 @@ def _at_once() -> list[Patch]:
     return [
         (confirmation, "CONFIRMED_BY", 1),
         *((module, "ROW_CONFIRMED_BY", 1) for module in (recheck, keyless_compare)),
+        (recheck.Recheck, "_confirm_after_primary_catches_up", lambda _self, different: different),
     ]
 
 
