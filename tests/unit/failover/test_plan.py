@@ -373,7 +373,16 @@ LATER_CODES = {
     "named_server_lacks_transactions",
     "too_few_acknowledgers_left",
     "long_transactions",
+    "replication_account_locked",
 }
+
+
+def test_locked_accounts_refuse_a_switchover_only_if_fewer_than_k_are_left():
+    start = begun(PLANNED)
+    replicas = list(H.states.values())[: start.term.k + 1]
+    assert plan.check_accounts(start, replicas, ["repl_1"]) is None
+    (reason,) = plan.check_accounts(start, replicas, ["repl_1", "repl_2"]).reasons
+    assert (reason.code, reason.evidence["accounts"]) == ("replication_account_locked", ["repl_1", "repl_2"])
 
 
 def test_every_verdict_without_a_primary_has_a_next_step() -> None:
