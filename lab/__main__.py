@@ -34,21 +34,22 @@ def _with_companions(conf: config.Config) -> list[config.Config]:
 
 def down(args: argparse.Namespace, conf: config.Config) -> int:
     labs = _with_companions(conf)
-    client = engine.connect()
-    if client is None:
-        # No lab host runs without the engine, but their containers and volumes would remain.
-        if not any(lab.state.exists() for lab in labs):
-            return 0
-        client = engine.ensure()
-    for lab in labs:
-        hosts.down(client, lab)
-        distance.forget(lab)
-        lab.inventory.unlink(missing_ok=True)
-    for name in hosts.labs(client, conf):
-        log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
-    if args.command == "purge":
-        image.purge(client)
-    client.close()
+    with engine.in_use():
+        client = engine.connect()
+        if client is None:
+            # No lab host runs without the engine, but their containers and volumes would remain.
+            if not any(lab.state.exists() for lab in labs):
+                return 0
+            client = engine.ensure()
+        for lab in labs:
+            hosts.down(client, lab)
+            distance.forget(lab)
+            lab.inventory.unlink(missing_ok=True)
+        for name in hosts.labs(client, conf):
+            log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
+        if args.command == "purge":
+            image.purge(client)
+        client.close()
     engine.stop_ours()
     return 0
 

@@ -55,7 +55,7 @@ def machine_lock(name: str, mode: int = fcntl.LOCK_EX) -> Iterator[None]:
 
 
 def in_use() -> contextlib.AbstractContextManager[None]:
-    """Keep other labs from stopping the engine while this one has no container yet."""
+    """Keep other labs from stopping the engine while this one has no container."""
     return machine_lock("use", fcntl.LOCK_SH)
 
 
@@ -148,7 +148,7 @@ def stop_ours() -> None:
         try:
             locks.enter_context(machine_lock("use", fcntl.LOCK_EX | fcntl.LOCK_NB))
         except BlockingIOError:
-            log_progress("leaving the Docker engine running: another lab is starting")
+            log_progress("leaving the Docker engine running: another lab is being created or removed")
             return
         locks.enter_context(machine_lock("engine"))
         pid = started_by_lab()

@@ -11,9 +11,11 @@ from ipaddress import IPv4Network
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest import mock
 
 import pytest
 
+from lab import __main__ as cli
 from lab import (
     collection_tree,
     config,
@@ -281,6 +283,23 @@ def test_engine_that_a_lab_started_is_stopped_unless_another_lab_is_starting(
     engine.stop_ours()
     assert engine.started_by_lab() is None
     assert not (tmp_path / "dockerd.pid").exists()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
+def test_engine_is_not_stopped_while_another_lab_is_being_removed(fake_dockerd, tmp_path, monkeypatch):
+    (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} {engine._start_time(fake_dockerd.pid)}\n")
+    running = []
+
+    def another_lab_finishes_first(*_arguments):
+        engine.stop_ours()
+        running.append(engine.started_by_lab())
+
+    monkeypatch.setattr(engine, "connect", mock.MagicMock)
+    monkeypatch.setattr(cli.hosts, "down", another_lab_finishes_first)
+    monkeypatch.setenv("LAB_NAME", "never-created")
+    assert cli.down(mock.Mock(command="down"), cli.config.load()) == 0
+    assert set(running) == {fake_dockerd.pid}
+    assert engine.started_by_lab() is None
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
