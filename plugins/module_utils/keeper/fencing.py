@@ -265,19 +265,14 @@ class Fencer(Worker):
         :raises HaError: ``term_row_not_understood``; see also ``Session.query``.
         """
         own = session.one("SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid", within=self._deadline)
+        rows = schema.query_if_exists(session, schema.SELECT_TERM, within=self._deadline)
         try:
-            row = session.one(schema.SELECT_TERM, within=self._deadline)
-        except StatementFailed as error:
-            if error.errno not in ER.TABLE_MISSING:
-                raise
-            row = {}
-        try:
-            term = schema.term_from_row(row) if row else None
+            term = schema.term_from_row(rows[0]) if rows else None
         except (KeyError, TypeError, ValueError) as error:
             raise HaError(
                 "term_row_not_understood",
-                f"cannot parse the latest membership record (revision {row['revision']}): {type(error).__name__}",
-                evidence={"revision": row["revision"]},
+                f"cannot parse the latest membership record (revision {rows[0]['revision']}): {type(error).__name__}",
+                evidence={"revision": rows[0]["revision"]},
                 next_step="It was written manually. Run the playbook lossless.mysql_ha.site to write a new one.",
             ) from error
         self.fencing_state.put_row(

@@ -8,9 +8,8 @@ import json
 from typing import Any, Callable, Optional
 
 from ..errors import HaError
-from ..mysql_errors import ER
 from ..server import schema
-from ..server.session import Session, StatementFailed
+from ..server.session import Session
 from ..server.state import OFF, ON, VERIFIED
 from .heartbeat import Clock, LocalState, Open, Worker
 
@@ -129,14 +128,10 @@ def is_out_of_service(members: str, server_uuid: str) -> bool:
 
 
 def read_sample(session: Session) -> Sample:
-    try:
-        row = session.one(_QUERY, within=QUERY_TIMEOUT)
-    except StatementFailed as error:
-        if error.errno not in ER.TABLE_MISSING:
-            raise
-        row = {}
-    if not row:
+    rows = schema.query_if_exists(session, _QUERY, within=QUERY_TIMEOUT)
+    if not rows:
         return Sample()
+    row = rows[0]
     return Sample(
         server_uuid=str(row["server_uuid"]),
         primary_uuid=str(row["primary_uuid"]),

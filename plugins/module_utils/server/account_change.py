@@ -161,18 +161,13 @@ def _acknowledged(session: Session, local: Login, within: float) -> bool:
 
     The server counts a disconnected replica until it has something to send to it (8.0: until the send fails).
     """
-    try:
-        row = session.one(schema.SELECT_OWN_TERM, within=within)
-    except StatementFailed as error:
-        if error.errno in ER.TABLE_MISSING:
-            return True
-        raise
-    if not row:
+    rows = schema.query_if_exists(session, schema.SELECT_OWN_TERM, within=within)
+    if not rows:
         return True
     # Use a separate session, because a commit that times out loses its connection.
     session = Session.connect("this server", "localhost", 0, local, within=within)
     try:
-        schema.write_heartbeat(session, int(row["term"]), within=min(within, _ACKNOWLEDGED_WITHIN))
+        schema.write_heartbeat(session, int(rows[0]["term"]), within=min(within, _ACKNOWLEDGED_WITHIN))
     except StatementFailed as error:
         if error.code != "deadline_exceeded" and error.errno != _ROW_IS_LOCKED:
             raise

@@ -77,6 +77,8 @@ class Server:
     def query(self, sql: str, values: Any = (), *, within: float, secret: bool = False) -> list[dict[str, Any]]:
         if sql.startswith("SHOW GRANTS"):
             return [{"g": line} for line in self.grants]
+        if "lossless_ha.term" in sql:
+            return [{"term": 7}]
         if "rpl" in sql:
             values = {"enabled": "ON", "clients": self.clients, "wait_for_replica_count": 1}
             return [{"name": f"rpl_semi_sync_source_{name}", "value": value} for name, value in values.items()]
@@ -85,8 +87,6 @@ class Server:
     def one(self, sql: str, values: Any = (), *, within: float) -> dict[str, Any]:
         if "super_read_only" in sql:
             return self.facts
-        if "lossless_ha.term" in sql:
-            return {"term": 7}
         return self.row if self.exists else {}
 
     def execute(self, sql: str, values: Any = (), *, within: float, secret: bool = False) -> None:
