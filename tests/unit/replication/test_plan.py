@@ -721,6 +721,16 @@ def test_k_is_checked_against_the_required_disaster_levels(numbers: Any, k: int,
     assert (set(decision.codes) if isinstance(decision, Refusal) else set()) == expected
 
 
+def test_city_with_every_database_server_is_not_survived_by_a_witness() -> None:
+    desired = desired_state((1, 2, 3), k=2, survive=("city",))
+    situation = lossless(3, 2).observe(desired)
+    witness = dataclasses.replace(desired.members[2], witness=True, city="another")
+    decision = next_step(situation, dataclasses.replace(desired, members=(*desired.members[:2], witness)))
+    (reason,) = (each for each in decision.reasons if each.code == "disaster_level_not_survived")
+    assert "losing the city of s1 would leave no database server to promote" in str(reason)
+    assert reason.next_step.startswith("Put a database server into another city")
+
+
 def test_expendable_server_is_not_overwritten_needlessly() -> None:
     world = lossless(3)
     decision, done = run(world, desired_state((1, 2, 3), expendable=frozenset({"s2", "s3"})))
