@@ -35,8 +35,8 @@ def election(stage: Stage) -> Sequence[Check]:
         f"CREATE EVENT {_EVENTS}.fees {_TICK.format('ENABLE', 'fees')}//\n"
         f"CREATE EVENT {_EVENTS}.retired {_TICK.format('DISABLE', 'retired')}//",
     )
-    recorded = f"SELECT COUNT(*) FROM lossless_ha.group_event WHERE event_schema = '{_EVENTS}'"
-    exists = "SHOW TABLES FROM lossless_ha LIKE 'group_event'"
+    recorded = f"SELECT COUNT(*) FROM lossless_ha.event_state WHERE event_schema = '{_EVENTS}'"
+    exists = "SHOW TABLES FROM lossless_ha LIKE 'event_state'"
     stage.seconds_until("events are recorded", lambda: stage.sql(old, exists) and stage.sql(old, recorded) == "2")
     began = time.time()
     stage.hosts.inject(old, "mysqld_kill")
