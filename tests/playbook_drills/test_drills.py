@@ -67,7 +67,10 @@ def test_drill(scenario: str, actor: str) -> None:
     assert report["performed_by"]["kind"] == ("playbook" if SCENARIOS[scenario]["mode"] == "planned" else actor)
     if report["performed_by"]["kind"] == "manager":
         recovery = next(entry for entry in history() if entry["id"] == report["performed_by"]["recovery"])
-        assert recovery["acknowledged"]["by"] == "failover_drill"
+        # The manager closes a refusal as soon as the primary is back, before the drill ends.
+        assert recovery["acknowledged"]["by"] == (
+            "the manager" if recovery["outcome"] == "refused" else "failover_drill"
+        )
     if scenario in LEAVES_UNACKNOWLEDGED:
         assert report["errant"] and report["archive"]["manifest"]["found"], "commits were waiting at the partition"
 
