@@ -52,6 +52,8 @@ _SERVER = """set -e
 # Initialize the data directory as the package does. MySQL 8.0 needs autocommit for that.
 printf '[mysqld]\\nautocommit = 1\\n' > /etc/mysql/mysql.conf.d/99-at-first.cnf
 if dpkg -s mysql-server >/dev/null 2>&1; then
+  # Its init file ends with a needless SHUTDOWN, after which mysqld still has to create system views.
+  sed -i '/"SHUTDOWN;" >> "$initfile"/d' /var/lib/dpkg/info/mysql-server.postinst
   DEBIAN_FRONTEND=noninteractive dpkg-reconfigure mysql-server
 else
   mysqld --initialize-insecure --user=mysql
