@@ -17,6 +17,7 @@ from . import playbooks
 pytestmark = pytest.mark.long
 
 SPECS = yaml.safe_load((playbooks.ROOT / "playbooks" / "vars" / "argument_specs.yml").read_text())["argument_specs"]
+HAPROXY = "lossless-mysql-ha-haproxy@lab"
 
 
 class Tower:
@@ -49,6 +50,13 @@ class Tower:
 @pytest.fixture(scope="module")
 def tower(tmp_path_factory):
     return Tower(tmp_path_factory.mktemp("awx"))
+
+
+def test_migration_jobs_require_a_source(tower):
+    with pytest.raises(AssertionError, match="Set mysql_ha_source_host"):
+        tower.launch("migrate_in", mysql_ha_cut_over="no", mysql_ha_replicate_back="yes")
+    with pytest.raises(AssertionError, match="Use the inventory of migrate_in"):
+        tower.launch("migrate_back")
 
 
 def test_workflow_and_rulebook_jobs(tower):
@@ -110,6 +118,14 @@ def test_innodb_cluster(tower):
     assert tower.launch("recover_cluster")["lossless_recover_cluster"]["verdict"] == "group_ok"
     tower.inventory = {}
     tower.launch("dissolve_cluster")
+
+
+def test_haproxy(tower):
+    tower.inventory = {"mysql_ha_haproxy_hosts": "control1"}
+    tower.launch("site")
+    tower.cluster.hosts.run("control1", "systemctl", "stop", HAPROXY)
+    tower.launch("haproxy")
+    assert tower.cluster.hosts.run("control1", "systemctl", "is-active", HAPROXY).strip() == "active"
 
 
 def test_every_job_was_run(tower):

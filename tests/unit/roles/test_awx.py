@@ -68,6 +68,12 @@ def test_survey_matches_playbook_variables_and_choices(name):
                 assert value_of(variable, {variable: choice}.get) == {"yes": True, "no": False}.get(choice, choice)
 
 
+def test_long_test_names_every_job():
+    """It would report a missing job only after it has run all the others."""
+    source = (ROOT / "tests/system/test_awx_jobs.py").read_text()
+    assert not [job for job in SPECS if f'"{job}"' not in source]
+
+
 def test_survey_check_detects_variable_of_another_playbook():
     assert "mysql_ha_returning" not in identifiers_of(PLAYBOOKS / "site.yml")
 
