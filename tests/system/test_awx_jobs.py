@@ -22,7 +22,7 @@ HAPROXY = "lossless-mysql-ha-haproxy@lab"
 
 class Tower:
     def __init__(self, place):
-        self.place, self.ran, self.inventory = place, set(), {}
+        self.place, self.ran, self.inventory, self.output = place, set(), {}, ""
         self.cluster = Cluster.open()
         self.names = [each.name for each in self.cluster.access.members]
         playbooks.install(place)
@@ -40,10 +40,10 @@ class Tower:
             suppress_env_files=True,
             quiet=True,
         )
-        output = done.stdout.read()
-        assert not any(secret in output for secret in playbooks.secrets())
+        self.output = done.stdout.read()
+        assert not any(secret in self.output for secret in playbooks.secrets())
         self.ran.add(job)
-        assert done.status == "successful", f"{job}: {playbooks.end(output)}"
+        assert done.status == "successful", f"{job}: {playbooks.end(self.output)}"
         return next(e for e in done.events if e["event"] == "playbook_on_stats")["event_data"]["artifact_data"]
 
 
@@ -53,10 +53,12 @@ def tower(tmp_path_factory):
 
 
 def test_migration_jobs_require_a_source(tower):
-    with pytest.raises(AssertionError, match="Set mysql_ha_source_host"):
+    with pytest.raises(AssertionError, match="has not changed which side takes the writes"):
         tower.launch("migrate_in", mysql_ha_cut_over="no", mysql_ha_replicate_back="yes")
-    with pytest.raises(AssertionError, match="Use the inventory of migrate_in"):
+    assert "Set mysql_ha_source_host" in tower.output
+    with pytest.raises(AssertionError, match="Fix the error above"):
         tower.launch("migrate_back")
+    assert "Use the inventory of migrate_in" in tower.output
 
 
 def test_workflow_and_rulebook_jobs(tower):
