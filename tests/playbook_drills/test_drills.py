@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 import yaml
 
+from lab.process import wait_until
 from tests.system import playbooks
 
 SCENARIOS: dict[str, Any] = yaml.safe_load((playbooks.ROOT / "playbooks" / "vars" / "drill_scenarios.yml").read_text())[
@@ -50,6 +51,12 @@ def actor(request: pytest.FixtureRequest) -> Iterator[str]:
         on_control("systemctl", "stop", MANAGER)
     yield request.param
     on_control("systemctl", "start", MANAGER)
+    wait_until(
+        lambda: '"recoveries"' in on_control("mysql-ha", "history", "lab", "--json"),
+        deadline=30,
+        what="manager startup",
+        hint="run: make lab-logs",
+    )
 
 
 def drill(scenario: str) -> tuple[int, dict[str, Any], str]:
@@ -86,6 +93,7 @@ def test_drill_fails_when_semi_sync_is_disabled(scenario: str, actor: str) -> No
 def test_paused_manager_is_reported_and_stays_paused() -> None:
     on_control("mysql-ha", "pause", "lab", "--reason", "storage maintenance", "--for", "1h")
     try:
+        assert json.loads(on_control("mysql-ha", "status", "lab", "--json"))["paused"]
         status, report, output = drill("primary_crash")
         paused = json.loads(on_control("mysql-ha", "status", "lab", "--json"))["paused"]
     finally:
