@@ -265,7 +265,7 @@ class Fencer(Worker):
         :raises HaError: ``term_row_not_understood``; see also ``Session.query``.
         """
         own = session.one("SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid", within=self._deadline)
-        rows = schema.query_if_exists(session, schema.SELECT_TERM, within=self._deadline)
+        rows = schema.query_if_exists(session, schema.SELECT_TERM, within=self._deadline) or []
         try:
             term = schema.term_from_row(rows[0]) if rows else None
         except (KeyError, TypeError, ValueError) as error:
