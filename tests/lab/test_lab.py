@@ -296,8 +296,9 @@ def test_engine_is_not_stopped_while_another_lab_is_being_removed(fake_dockerd, 
 
     monkeypatch.setattr(engine, "connect", mock.MagicMock)
     monkeypatch.setattr(cli.hosts, "down", another_lab_finishes_first)
-    monkeypatch.setenv("LAB_NAME", "never-created")
-    assert cli.down(mock.Mock(command="down"), cli.config.load()) == 0
+    monkeypatch.setattr(cli.hosts, "labs", mock.Mock(return_value=[]))
+    monkeypatch.setattr(cli.distance, "forget", mock.Mock())
+    assert cli.down(mock.Mock(command="down"), mock.Mock()) == 0
     assert set(running) == {fake_dockerd.pid}
     assert engine.started_by_lab() is None
 
