@@ -38,6 +38,7 @@ releases:
           at full load, or leave no primary if a replication account was locked.
         - Writes stayed blocked when every replica needed a clone, and a table outside InnoDB prevented repairs.
         - A server that ``site`` cloned just after its start could be cloned twice, and then hang in its restart.
+        - The files of an interrupted ``mysqld --initialize`` were taken for a complete server.
         - A promotion or migration enabled scheduled events that were disabled. A failed cutover could leave the source read-only.
         - The status stayed OK while a replica lagged or servers rejected connections, and said "survived without loss" while
           no proof was possible. A switchover's outage included its preparation.

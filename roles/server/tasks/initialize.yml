@@ -19,14 +19,21 @@
   ansible.builtin.assert:
     that: __server_init_file.found.commands.content.stdout == ''
     fail_msg: >-
-      Cannot initialize {{ __server_datadir }} on {{ inventory_hostname }}: it is not empty and has no data dictionary
+      Cannot initialize {{ __server_datadir }} on {{ inventory_hostname }}: it is not empty, and
+      {% if __server_host.paths[__server_initializing].exists %}its last initialization did not finish. Remove its files and run the
+      playbook again. If you have put data there since, remove {{ __server_initializing }} instead.{% else %}has no data dictionary
       (mysql.ibd). If an interrupted initialization left these files, remove them and run the playbook again. If it
-      holds data, repair it first.
+      holds data, repair it first.{% endif %}
     quiet: true
 
 - name: Initialize | Initialize the data directory
   ansible.builtin.command:
     argv:
+      # mysqld creates mysql.ibd long before it has finished, so a marker file shows an interruption.
+      - sh
+      - -c
+      - touch "$0" && sync "${0%/*}" && "$@" && rm "$0" && sync "${0%/*}"
+      - "{{ __server_initializing }}"
       - "{{ __server_mysqld }}"
       - --user=mysql
       - --initialize-insecure

@@ -1,7 +1,7 @@
 ---
 - name: Service | Initialize the data directory
   ansible.builtin.include_tasks: initialize.yml
-  when: not __server_host.paths[__server_dictionary].exists
+  when: not __server_host.paths[__server_dictionary].exists or __server_host.paths[__server_initializing].exists
 
 - name: Service | Start mysqld and enable it at boot
   ansible.builtin.import_tasks: start_unit.yml

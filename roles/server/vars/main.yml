@@ -5,6 +5,7 @@ __server_tls_group: mysql
 __server_ca_directory: /etc/lossless-mysql-ha/ca
 __server_apparmor_profile: /etc/apparmor.d/usr.sbin.mysqld
 __server_dictionary: "{{ __server_datadir }}/mysql.ibd"
+__server_initializing: "{{ __server_directory }}/initializing"
 __server_print_defaults: "{{ __server_host.commands.options }}"
 __server_draft: "{{ __server_config }}.draft"
 # Set binlog_format explicitly if my_print_defaults is missing or another option file sets it.

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from collections import defaultdict
 from pathlib import Path
 from typing import Any
@@ -488,3 +489,20 @@ def test_io_capacity_is_raised_only_on_ssds_without_an_explicit_value(rotational
 def test_explicit_binlog_size_wins(other_files, own, sets):
     given = {"__server_print_defaults": {"stdout": other_files}, "server_settings": own}
     assert environment().from_string(variables()["__server_sets_binlog_size"]).render(given) == str(sets)
+
+
+@pytest.mark.parametrize(("ending", "is_refused"), [("exit 0", False), ("exit 1", True), ("kill -9 0", True)])
+def test_interrupted_initialization_is_not_taken_for_a_server(tmp_path, ending, is_refused):
+    mysqld, dictionary, marker = (tmp_path / name for name in ("mysqld", "mysql.ibd", "initializing"))
+    mysqld.write_text(f"#!/bin/sh\ntouch {dictionary}\n{ending}\n")
+    mysqld.chmod(0o755)
+    given = {"__server_mysqld": str(mysqld), "__server_directory": str(tmp_path), "__server_datadir": str(tmp_path)}
+    _listing, refusal, initialize = tasks("server", "initialize").values()
+    command = evaluated("server", initialize["ansible.builtin.command"]["argv"], given)
+    done = subprocess.run(command, check=False, start_new_session=True)
+    assert bool(done.returncode) == is_refused and dictionary.exists()
+
+    given["__server_host"] = {"paths": {str(path): {"exists": path.exists()} for path in (dictionary, marker)}}
+    (condition,) = (sink for sink in sinks("server") if sink.where.endswith("Initialize the data directory: when"))
+    assert render_sink("server", condition, given) == is_refused
+    assert (str(marker) in evaluated("server", refusal["ansible.builtin.assert"]["fail_msg"], given)) == is_refused
