@@ -303,6 +303,21 @@ def test_engine_is_not_stopped_while_another_lab_is_being_removed(fake_dockerd, 
     assert engine.started_by_lab() is None
 
 
+def test_logs_include_companion_labs_and_continue_after_a_stopped_host(monkeypatch, capsys):
+    labs = {
+        "main": [SimpleNamespace(name="db1", status="exited"), SimpleNamespace(name="db2", status="running")],
+        "companion": [SimpleNamespace(name="db3", status="running")],
+    }
+    monkeypatch.setattr(engine, "require", mock.Mock())
+    monkeypatch.setattr(cli, "_with_companions", lambda _config: labs)
+    monkeypatch.setattr(cli.hosts, "containers", lambda _client, lab: labs[lab])
+    monkeypatch.setattr(cli.hosts, "execute", lambda host, command, check: f"{command[0]} on {host.name}")
+    assert cli.logs(mock.Mock(), mock.Mock()) == 0
+    assert capsys.readouterr().out == (
+        "=== db1: exited\n=== db2: running\njournalctl on db2\n=== db3: running\njournalctl on db3\n"
+    )
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
 def test_process_with_a_reused_pid_is_not_stopped(fake_dockerd: subprocess.Popen[bytes], tmp_path: Path) -> None:
     (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} 1\n")
