@@ -5,6 +5,7 @@ The router drops the traffic, so the cut is atomic and outlasts a reboot. The ru
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -15,6 +16,9 @@ from lab.errors import LabError
 from lab.faults.host import heal_host_gone, host_gone
 from lab.faults.target import Target
 from lab.network import Subnet
+
+_RUNS_ON_SECONDS = 0.5
+"""Between the cut and the stop of a lost place: time for its primary to confirm a commit that it must not confirm."""
 
 
 def rules(config: Config, inside: Collection[Subnet], outside: Collection[Subnet]) -> list[str]:
@@ -54,6 +58,7 @@ class PlaceFault:
         purpose = "-".join((self.name, *sorted(str(subnet.number) for subnet in here)))
         router.replace(lab.config, lab.where, purpose, rules(lab.config, here, there), first=True)
         if self.lost:
+            time.sleep(_RUNS_ON_SECONDS)
             _each(host_gone, [one for one in map(target.at, inside) if one.running])
             return
         answer = target.run("ping", "-c", "1", "-W", "0.3", str(lab.where.host(outside[0])), check=False)
