@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the ``main`` functions of the services share: arguments, exit codes and stop signals."""
+"""What the ``main`` functions of the services share: arguments, exit codes, stop signals and sd_notify."""
 
 from __future__ import annotations
 
 import argparse
 import signal
-from typing import Callable, Optional
+import socket
+from typing import Callable, Mapping, Optional
 
 from .errors import HaError
 
@@ -46,3 +47,31 @@ def on_stop_signal(stop: Callable[[], object]) -> None:
     """Call ``stop`` on SIGTERM and SIGINT. It runs in a signal handler, so it must neither block nor log."""
     for number in STOP_SIGNALS:
         signal.signal(number, lambda _number, _frame: stop())
+
+
+class Systemd:
+    """A minimal ``sd_notify``: sends one datagram to NOTIFY_SOCKET, or nothing if that is not set."""
+
+    def __init__(self, environ: Mapping[str, str]) -> None:
+        self._path = environ.get("NOTIFY_SOCKET", "")
+        try:
+            self._watchdog = int(environ.get("WATCHDOG_USEC", "0")) / 1e6
+        except ValueError:
+            self._watchdog = 0.0
+
+    @property
+    def watchdog_every(self) -> float:
+        """Return the seconds between watchdog notifications; 0.0 if the watchdog is disabled."""
+        return self._watchdog / 3
+
+    def notify(self, state: str) -> None:
+        if not self._path:
+            return
+        address = "\0" + self._path[1:] if self._path.startswith("@") else self._path
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC) as channel:
+            channel.setblocking(state == "READY=1")  # sent only once, and the start times out without it
+            try:
+                channel.sendto(state.encode(), address)
+            except OSError:
+                # systemd is restarting or busy. The next notification follows soon, and managing the VIP matters more.
+                return

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the arguments, exit codes and stop signals that the services share."""
+"""Tests of the arguments, exit codes, stop signals and sd_notify that the services share."""
 
 from __future__ import annotations
 
 import signal
+import socket
+import threading
+from pathlib import Path
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import service_runner
@@ -42,3 +45,18 @@ def test_sigterm_and_sigint_call_stop() -> None:
         for number, handler in before.items():
             signal.signal(number, handler)
     assert len(calls) == 2
+
+
+def test_only_ready_waits_for_a_busy_systemd() -> None:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as listener:
+        listener.bind("")  # a free abstract address
+        listener.settimeout(10)
+        systemd = service_runner.Systemd({"NOTIFY_SOCKET": "@" + listener.getsockname()[1:].decode()})
+        capacity = int(Path("/proc/sys/net/unix/max_dgram_qlen").read_text()) + 1
+        for _attempt in range(2 * capacity):
+            systemd.notify("WATCHDOG=1")
+        ready = threading.Thread(target=systemd.notify, args=("READY=1",), daemon=True)
+        ready.start()
+        ready.join(0.2)
+        assert ready.is_alive()
+        assert list(iter(lambda: listener.recv(64), b"READY=1")) == [b"WATCHDOG=1"] * capacity

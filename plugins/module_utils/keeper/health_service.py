@@ -15,6 +15,7 @@ from typing import Optional, Sequence
 from .. import http_service
 from ..errors import HaError
 from ..service_log import ERROR, log
+from ..service_runner import Systemd
 from . import health_routes, status
 
 THREADS = 64
@@ -57,7 +58,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     except HaError as error:
         log(ERROR, str(error))
         return 1
-    systemd = status.Systemd(os.environ)
+    systemd = Systemd(os.environ)
     systemd.notify("READY=1")
     while True:
         # systemd restarts a process that no longer answers its own request.

@@ -22,7 +22,7 @@ from ..flow_control.poller import Poller
 from ..server.session import Session
 from ..server.state import Member
 from ..service_log import ERROR, INFO, WARNING, log
-from ..service_runner import CHECK_HELP, STOP_SIGNALS, argument_parser, exit_code
+from ..service_runner import CHECK_HELP, STOP_SIGNALS, Systemd, argument_parser, exit_code
 from . import (
     address,
     checkpoint,
@@ -183,7 +183,7 @@ def run(settings: config.Config) -> None:
     """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
     selector = selectors.DefaultSelector()
     alarm = Waker(selector)
-    systemd = status.Systemd(os.environ)
+    systemd = Systemd(os.environ)
     links: dict[Vip, loop.Link] = {
         vip: NoLink() if vip.routed else LazyLink(vip, selector) for vip in settings.addresses
     }

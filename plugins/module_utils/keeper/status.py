@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The keeper's outputs: its status file and systemd notifications."""
+"""The keeper's status file."""
 
 from __future__ import annotations
 
 import json
 import os
-import socket
 import time
 from pathlib import Path
 from typing import Any, Mapping, Optional
@@ -46,31 +45,3 @@ def age(values: Mapping[str, Any]) -> Optional[float]:
         return None
     found = time.time() - at
     return found if found >= 0 else None
-
-
-class Systemd:
-    """A minimal ``sd_notify``: sends one datagram to NOTIFY_SOCKET, or nothing if that is not set."""
-
-    def __init__(self, environ: Mapping[str, str]) -> None:
-        self._path = environ.get("NOTIFY_SOCKET", "")
-        try:
-            self._watchdog = int(environ.get("WATCHDOG_USEC", "0")) / 1e6
-        except ValueError:
-            self._watchdog = 0.0
-
-    @property
-    def watchdog_every(self) -> float:
-        """Return the seconds between watchdog notifications; 0.0 if the watchdog is disabled."""
-        return self._watchdog / 3
-
-    def notify(self, *lines: str) -> None:
-        if not self._path:
-            return
-        address = "\0" + self._path[1:] if self._path.startswith("@") else self._path
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC) as channel:
-            channel.setblocking(False)
-            try:
-                channel.sendto("\n".join(lines).encode(), address)
-            except OSError:
-                # systemd is restarting or busy. The next notification follows soon, and managing the VIP matters more.
-                return

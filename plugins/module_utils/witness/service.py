@@ -17,7 +17,7 @@ from ..errors import HaError
 from ..mysql_errors import ER
 from ..server.witness import VERSION_SUFFIX
 from ..service_log import ERROR, INFO, WARNING, log
-from ..service_runner import argument_parser, exit_code, on_stop_signal
+from ..service_runner import Systemd, argument_parser, exit_code, on_stop_signal
 from . import config
 from .accounts import CONTROL, REJOIN, Authenticator
 from .catch_up import CatchUp
@@ -177,7 +177,7 @@ def run(settings: config.Config) -> None:
         threading.Thread(target=_repeat, args=(*task, stopping), name=task[0], daemon=True).start()
     threading.Thread(target=server.serve, name="listener", daemon=True).start()
     log(INFO, f"witness {witness.orders.server_uuid} on port {settings.port} has received {witness.tail.view.received}")
-    _notify_ready()
+    Systemd(os.environ).notify("READY=1")
     stopping.wait()
     server.close()
     witness.close()
@@ -197,14 +197,6 @@ def _repeat(what: str, action: Callable[[], None], every: float, stopping: threa
                 log(WARNING, f"cannot {what}: {error}")
             logged = str(error)
         stopping.wait(every)
-
-
-def _notify_ready() -> None:
-    """Tell systemd that the witness listens."""
-    address = os.environ.get("NOTIFY_SOCKET")
-    if address:
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
-            notify.sendto(b"READY=1", "\0" + address[1:] if address.startswith("@") else address)
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
