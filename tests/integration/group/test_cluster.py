@@ -26,10 +26,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_st
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import ServiceReport
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, event_states
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, event_states, read_lock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import primary_of_record
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
+from module_runner import Call, play
 
 PASSWORD = "group'\\canary%s"
 META = "mysql_innodb_cluster_metadata"
@@ -229,6 +230,21 @@ def test_snapshot_comparison_passes_while_the_primary_takes_writes(scenario):
         end.set()
         writer.join()
     assert found["verdict"] == "pass", found
+
+
+def test_secondary_applies_again_while_the_holder_of_its_read_lock_hangs(scenario, monkeypatch):
+    s1, s2, _s3 = scenario.servers
+    monkeypatch.setattr(read_lock, "HOLDER_TIMEOUT", 2)
+    policy = read_lock.LockPolicy(3, 1, "")
+    with scenario.as_root(s2) as session, read_lock.commits_blocked(session, policy, 10, time.sleep):
+        assert scenario.write(s1) in scenario.everywhere(s1)
+
+
+def test_status_names_a_service_of_another_version(scenario, monkeypatch):
+    monkeypatch.setattr(f"{Session.__module__}.VERSION", "9.0.0")
+    with scenario.as_root(scenario.servers[1]):
+        (result,), _printed = play(Call("mysql_topology_info", scenario.semi_sync.arguments("mysql_topology_info")))
+    assert "(9.0.0) are not of version" in result["summary"][-1], result
 
 
 def test_multi_primary_account_writes_its_schema_on_its_member_only(scenario):
