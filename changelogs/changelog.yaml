@@ -35,7 +35,7 @@ releases:
         - A host that hung or lost power while its dump, consistency check or switchover with XA held the global read lock
           blocked commits for hours.
         - A running switchover or ``site``, or ``FLUSH`` on the replicas, could prevent a failover. A switchover could fail
-          at full load, or leave no primary if a replication account was locked.
+          at full load, or disconnect a replica or leave no primary if a replication account was locked.
         - Writes stayed blocked when every replica needed a clone, and a table outside InnoDB prevented repairs.
         - A server that ``site`` cloned just after its start could be cloned twice, and then hang in its restart.
         - The files of an interrupted ``mysqld --initialize`` were taken for a complete server.

@@ -629,10 +629,10 @@ class LiveEffects:
         """
         return event_states.after_promotion(self._session(name), within=self._deadline)
 
-    def locked_accounts(self, name: str, replicas: Sequence[ServerState]) -> list[str]:
+    def locked_accounts(self, name: str, replicas: Sequence[ServerState]) -> dict[str, str]:
         prefix = self._login.user_prefix
         locks = facts.read_account_locks(self._session(name), prefix, within=self._deadline)
-        return [user for state in replicas if locks.get(user := replication_user(prefix, state.server_id))]
+        return {each.name: user for each in replicas if locks.get(user := replication_user(prefix, each.server_id))}
 
     def events_are_recorded(self, name: str) -> bool:
         return event_states.are_recorded(self._session(name), within=self._deadline)

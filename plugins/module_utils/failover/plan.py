@@ -821,13 +821,17 @@ def _attached(state: ServerState, primary_uuid: str) -> bool:
     )
 
 
-def check_accounts(start: Start, replicas: Sequence[ServerState], locked: Sequence[str]) -> Optional[Refusal]:
-    """These servers first log in to the target when nothing can be rolled back, and no unlock could commit."""
-    if not locked or len(replicas) - len(locked) >= start.term.k:
+def check_accounts(start: Start, locked: Mapping[str, str], ahead: Sequence[str]) -> Optional[Refusal]:
+    """Refuse if the switchover needs one of the ``locked`` accounts, which are given by server.
+
+    A rollback could not reconnect a server in ``ahead``. With fewer than k replicas, no unlock could commit.
+    """
+    replicas = {start.old_primary, *start.acknowledgers} - {start.target}
+    if not locked or (locked.keys().isdisjoint(ahead) and len(replicas) - len(locked) >= start.term.k):
         return None
-    message = f"too few servers could replicate from {start.target}. Locked accounts: {', '.join(locked)}"
+    message = f"{', '.join(locked)} cannot replicate from {start.target}. Locked accounts: {', '.join(locked.values())}"
     hint = f"On {start.old_primary}, run ALTER USER 'user'@'host' ACCOUNT UNLOCK for their rows in mysql.user."
-    return make_refusal(make_reason("replication_account_locked", message, hint, accounts=locked))
+    return make_refusal(make_reason("replication_account_locked", message, hint, accounts=list(locked.values())))
 
 
 def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]]) -> Optional[Refusal]:

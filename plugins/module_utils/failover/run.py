@@ -156,7 +156,9 @@ def _dry_run(run: Run) -> Report:
         observation, diagnosis = run.poll()
     if _already_primary(run, diagnosis):
         return run.report
-    _plan_run(run, observation, diagnosis)
+    start = _plan_run(run, observation, diagnosis)
+    if run.request.mode == PLANNED:
+        switchover.plan_repointing(run, start, observation)
     run.report.changed = True
     return run.report
 

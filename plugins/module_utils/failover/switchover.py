@@ -48,11 +48,7 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         run.refuse(refusal)
     states = observation.states
     target = states[start.target]
-    ahead = plan.replicas_to_repoint_early(start, observation, start.target)
-    if len(ahead) < start.term.k:
-        replicas = [states[n] for n in (start.old_primary, *start.acknowledgers) if n != target.name]
-        if refusal := plan.check_accounts(start, replicas, run.effects.locked_accounts(start.old_primary, replicas)):
-            run.refuse(refusal)
+    ahead = plan_repointing(run, start, observation)
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
     moved: Sequence[str] = ()
     blocked = False
@@ -97,6 +93,15 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
 
 
 # --- before the point of no return ----------------------------------------------------------------------------------
+def plan_repointing(run: Run, start: Start, observation: Observation) -> tuple[str, ...]:
+    """Return the replicas to re-point before writes are blocked. Refuse if a required account is locked."""
+    ahead = plan.replicas_to_repoint_early(start, observation, start.target)
+    replicas = [observation.states[n] for n in (start.old_primary, *start.acknowledgers) if n != start.target]
+    if refusal := plan.check_accounts(start, run.effects.locked_accounts(start.old_primary, replicas), ahead):
+        run.refuse(refusal)
+    return ahead
+
+
 def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
     """Return the old transactions that do not end soon. At full load, a short one can queue for seconds for its row."""
     found = run.effects.blockers(start.old_primary, run.request.block_budget)

@@ -251,3 +251,16 @@ def test_migration_resets_a_witness_only_if_its_cluster_is_gone(witnessed):
             each.sql("SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0", "DROP DATABASE lossless_ha")
         reset_witnesses(pool)
     assert witness.state().term is None and not witness.state().received
+
+
+def test_check_mode_and_switchover_agree_on_a_locked_account(witnessed):
+    cluster, failover, witness = witnessed()
+    s1, s2 = cluster.servers
+    s1.sql(f"ALTER USER lossless_repl_{SERVER_ID} ACCOUNT LOCK")
+    for check in (False, True):
+        assert f"Locked accounts: lossless_repl_{SERVER_ID}" in failover(mode="planned", check=check)["msg"], check
+    assert witness.state().receiver.state == ON
+    s1.sql(f"ALTER USER lossless_repl_{SERVER_ID} ACCOUNT UNLOCK", "ALTER USER lossless_repl_1 ACCOUNT LOCK")
+    assert failover(mode="planned", check=True)["changed"]
+    assert (done := failover(mode="planned")).get("new_primary") == "s2", done
+    s2.sql("INSERT INTO app.t VALUES (1, 'acknowledged by the witness alone')")

@@ -573,8 +573,8 @@ class LiveEffects:
     def fetch_backlog(self, states, target, gtids, errant) -> None:
         self.repoint_replicas(states, target, acknowledge=False, errant=errant)
 
-    def locked_accounts(self, name: str, replicas: Sequence[ServerState]) -> list[str]:
-        return []
+    def locked_accounts(self, name: str, replicas: Sequence[ServerState]) -> dict[str, str]:
+        return {}
 
     def events_are_recorded(self, name: str) -> bool:
         return True

@@ -377,11 +377,14 @@ LATER_CODES = {
 }
 
 
-def test_locked_accounts_refuse_a_switchover_only_if_fewer_than_k_are_left():
+def test_locked_accounts_refuse_a_switchover_only_if_it_needs_them():
     start = begun(PLANNED)
-    replicas = list(H.states.values())[: start.term.k + 1]
-    assert plan.check_accounts(start, replicas, ["repl_1"]) is None
-    (reason,) = plan.check_accounts(start, replicas, ["repl_1", "repl_2"]).reasons
+    target, other = start.acknowledgers
+    start = dataclasses.replace(start, target=target)
+    assert plan.check_accounts(start, {start.old_primary: "repl_1"}, [other]) is None
+    assert plan.check_accounts(start, {other: "repl_2"}, []) is None
+    assert plan.check_accounts(start, {other: "repl_2"}, [other]) is not None
+    (reason,) = plan.check_accounts(start, {start.old_primary: "repl_1", other: "repl_2"}, []).reasons
     assert (reason.code, reason.evidence["accounts"]) == ("replication_account_locked", ["repl_1", "repl_2"])
 
 
