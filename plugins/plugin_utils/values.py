@@ -18,6 +18,7 @@ from typing import Any, Callable, Mapping
 import yaml
 from ansible.module_utils.parsing.convert_bool import boolean
 
+from ..module_utils import detection
 from ..module_utils.refusal import is_operator_name
 from ..module_utils.topology.places import parse_milliseconds
 
@@ -150,6 +151,13 @@ def seconds(value: Any) -> float:
 def seconds_or_off(value: Any) -> float:
     """Parse a time limit that 0, or a word such as off, disables."""
     return 0.0 if str(value).strip().lower() in ("off", "no", "false") else seconds(value)
+
+
+def write_stall(value: Any) -> float:
+    found = seconds_or_off(value)
+    if 0 < found < detection.SHORTEST_WRITE_STALL:
+        raise InvalidValue(f"at least {detection.SHORTEST_WRITE_STALL:g} seconds, or off")
+    return found
 
 
 def milliseconds(value: Any) -> float:

@@ -23,6 +23,7 @@ from ansible.errors import AnsibleLookupError
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.utils.display import Display
 
+from ..module_utils import detection
 from . import applications, values
 from .values import InvalidValue, Parser
 
@@ -144,6 +145,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
     "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory", "witness"), "disk"),
     "mysql_ha_max_failover_lag": Variable(values.seconds_or_off, 2.0),
+    "mysql_ha_max_write_stall": Variable(values.write_stall, detection.DEFAULT_WRITE_STALL),
     "mysql_ha_witness_hosts": Variable(values.joined, "mysql_witness"),
     "mysql_ha_witness_port": Variable(values.number(1024, 65535), 3316),
     "mysql_ha_witness_max_size": Variable(values.number(1), 10240),

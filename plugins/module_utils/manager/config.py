@@ -14,6 +14,7 @@ import urllib.parse
 from typing import Any, Mapping, Optional
 
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
+from ..detection import DEFAULT_WRITE_STALL, SHORTEST_WRITE_STALL
 from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING, Request
 from ..flow_control.backlog import DEFAULT_LIMIT
@@ -64,6 +65,7 @@ class ClusterConfig:
     ``wake_after``: seconds of write outage before the status becomes CRITICAL. ``survey_every``: seconds between two
     full checks (``full_check.py``); 0 disables them. ``layout``: what only the layout planner reads.
     ``throttle_lag``: the replication lag above which the throttle route tells batch jobs to wait.
+    ``max_write_stall``: seconds for which clients may be unable to commit before the primary is replaced; 0 is off.
     """
 
     name: str
@@ -91,6 +93,7 @@ class ClusterConfig:
     switchover_timeout: float = Request.switchover_timeout
     max_failover_lag: float = DEFAULT_LIMIT
     throttle_lag: float = 1.0
+    max_write_stall: float = DEFAULT_WRITE_STALL
 
     def electable(self, primary: str) -> set[str]:
         """Return the members that an automatic failover from this one may promote."""
@@ -167,6 +170,7 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "switchover_timeout": (NUMBER, ClusterConfig.switchover_timeout),
     "max_failover_lag": (NUMBER, ClusterConfig.max_failover_lag),
     "throttle_lag": (NUMBER, ClusterConfig.throttle_lag),
+    "max_write_stall": (NUMBER, ClusterConfig.max_write_stall),
     "effect_deadline": (NUMBER, 1.5),
     "wake_after": (NUMBER, WAKE_AFTER),
     "survey_every": (NUMBER, 300.0),
@@ -276,6 +280,11 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
     for key in ("wake_after", "survey_every", "max_failover_lag"):
         if values[key] < 0:
             raise document.invalid((*place, key), f"{key} must not be less than 0")
+    if values["max_write_stall"] and values["max_write_stall"] < SHORTEST_WRITE_STALL:
+        raise document.invalid(
+            (*place, "max_write_stall"),
+            f"max_write_stall must be at least {SHORTEST_WRITE_STALL:g} seconds, or 0 to turn it off",
+        )
     members, never = _members(document, place, values["members"])
     zones = {m.zone for m in members if m.zone}
     if values["preferred_zone"] and values["preferred_zone"] not in zones:
@@ -316,6 +325,7 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
         switchover_timeout=float(values["switchover_timeout"]),
         max_failover_lag=float(values["max_failover_lag"]),
         throttle_lag=float(values["throttle_lag"]),
+        max_write_stall=float(values["max_write_stall"]),
         wake_after=float(values["wake_after"]),
         survey_every=float(values["survey_every"]),
         backups=_backups(document, (*place, "backups"), values["backups"]),

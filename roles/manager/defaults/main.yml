@@ -20,6 +20,9 @@ manager_clusters:
       {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').switchover_timeout
          | default(lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout')) }}
     max_failover_lag: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_max_failover_lag') }}"
+    max_write_stall: >-
+      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').max_write_stall
+         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_max_write_stall')) }}
     innodb_cluster: >-
       {{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
          or query('lossless.mysql_ha.hosts', 'database', optional=true, skippable=true, topology='innodb_cluster') | length > 0 }}
