@@ -16,7 +16,7 @@ import docker.errors
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import bridges, disks, existing_server, geography, image, installation, keys, labels
+from lab import bridges, disk_freeze, disks, existing_server, geography, image, installation, keys, labels
 from lab.config import ALL_HOSTS, DEDICATED_HOSTS, OPTIONAL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
@@ -310,6 +310,7 @@ def status(client: DockerClient, config: Config) -> list[HostStatus]:
 
 def down(client: DockerClient, config: Config) -> None:
     """Remove every container, network and volume of this lab."""
+    disk_freeze.thaw_all(config)
     found = containers(client, config)
     if found:
         log_progress(f"removing {len(found)} hosts of lab {config.name}")
@@ -323,6 +324,8 @@ def down(client: DockerClient, config: Config) -> None:
 
 def destroy(client: DockerClient, config: Config, names: Sequence[str]) -> None:
     """Remove these hosts at once, with their data. ``up`` then creates new ones under their names."""
+    for name in names:
+        disk_freeze.thaw(config, name)
     with ThreadPoolExecutor(max_workers=len(names)) as pool:
         list(pool.map(_remove, [container(client, config, name) for name in names]))
     for name in names:

@@ -58,7 +58,12 @@ def find(name: str) -> Fault:
 def heal(lab: Lab, host: str | None = None, name: str | None = None) -> None:
     """Undo one fault or all of them, on one host or on all."""
     selected = [find(name)] if name else list(_distinct())
-    for each in [host] if host else hosts.names(lab.client, lab.config):
+    names = [host] if host else hosts.names(lab.client, lab.config)
+    if not name:
+        # First, because healing any other fault may wait for a frozen disk, or fail.
+        for each in names:
+            FAULTS["disk_hung"].heal(Target(lab, each))
+    for each in names:
         for fault in selected:
             fault.heal(Target(lab, each))
 

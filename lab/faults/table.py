@@ -40,6 +40,14 @@ FAULTS: dict[str, Fault] = {
         power.heal,
         "stop the host at once (docker kill), including its addresses; unlike in a power loss, written data survives",
     ),
+    "disk_hung": Fault(
+        disk.disk_hung, disk.heal_disk_hung, "freeze the file system of the data directory: every write to it waits"
+    ),
+    "disk_slow": Fault(
+        disk.disk_slow,
+        disk.heal_disk_slow,
+        f"limit the host to {disk.SLOW_WRITES_PER_SECOND} writes a second on its data disk",
+    ),
     "power_loss": Fault(
         power.power_loss,
         power.heal,

@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from lab import config, disk_shutdown, disks
+from lab import config, disk_freeze, disk_shutdown, disks
 from lab.errors import LabError
 from lab.faults import power, tails
 
@@ -66,6 +66,16 @@ def test_any_other_file_system_is_refused(shut_down, ioctl, found, why):
     with pytest.raises(LabError, match=why):
         shut_down(**found)
     ioctl.assert_not_called()
+
+
+def test_a_plain_directory_is_neither_frozen_nor_thawed(monkeypatch, tmp_path):
+    monkeypatch.setattr(disk_freeze, "fcntl", mock.Mock())
+    monkeypatch.setattr(disks, "ROOT", tmp_path)
+    disks.mount_point(LAB, "db1").mkdir(parents=True)
+    with pytest.raises(LabError, match=r"refusing to freeze .* not a mount point"):
+        disk_freeze.freeze(LAB, "db1")
+    disk_freeze.thaw(LAB, "db1")
+    disk_freeze.fcntl.ioctl.assert_not_called()
 
 
 def test_only_the_power_companion_can_lose_power(ioctl):
