@@ -131,6 +131,10 @@ docs: venv ## build the manual and the reference as a static site: build/docs/in
 	$(VENV)/antsibull-docs --config-file docs/site/antsibull.cfg collection --use-current --squash-hierarchy --fail-on-error --dest-dir build/docs-source/reference lossless.mysql_ha
 	$(VENV)/sphinx-build -q -W -c docs/site -d build/docs-source/.trees build/docs-source build/docs
 
+.PHONY: prerequisites
+prerequisites: venv ## install the programs that the tests run on this machine
+	@$(VENV)/python -m tests.prerequisites
+
 .PHONY: static
 static: venv ## run the static checks: linters, types, documentation, packaging
 	$(PYTEST) tests/gates $(PYTEST_ARGS)
@@ -140,7 +144,7 @@ unit: venv ## run the unit tests (need only Python)
 	$(PYTEST) $(PARALLEL) tests/unit tests/lab -m "not lab and not long" $(PYTEST_ARGS)
 
 .PHONY: integration
-integration: lab-up ## run the integration tests on the lab's servers
+integration: prerequisites lab-up ## run the integration tests on the lab's servers
 	$(PYTEST) tests/integration $(PYTEST_ARGS)
 
 .PHONY: system
@@ -175,14 +179,18 @@ bench-load: managed ## check that full load on all cores causes no false failove
 	$(VENV)/python -m benchmarks.false_failover $(if $(MINUTES),--minutes $(MINUTES))
 
 .PHONY: test
-test: lab-up ## run everything except the long suites (test-long, drills, molecule, bench); ends with pytest's summary
+test: prerequisites lab-up ## run everything except the long suites (test-long, drills, molecule, bench); ends with pytest's summary
 	$(PYTEST) $(PARALLEL) -m "not long" tests/gates tests/unit tests/lab tests/integration tests/system $(PYTEST_ARGS)
+
+.PHONY: test-fresh
+test-fresh: venv ## remove the packages that the tests installed, and run make test in a new clone; LIST=1 only names them
+	$(VENV)/python -m tests.fresh_clone $(if $(LIST),--list)
 
 .PHONY: test-long
 # A deployed cluster takes a third of a core even when idle, so only the tests that use it get one.
 WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts newcomer routed distance_drills,tests/system/test_$(name)%)
 LAB_TESTS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
-test-long: $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
+test-long: $(if $(LAB_TESTS),prerequisites) $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
 	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)
 
 .PHONY: release-check

@@ -101,6 +101,7 @@ def _long_tests() -> Iterator[Step]:
 
 def _deployment() -> Iterator[Step]:
     yield Step("`make test`", ("test",), "test")
+    yield Step("`make test`", ("test-fresh",), "test-fresh")
     for name in sorted({each.parent.name for each in CHECKOUT.glob("molecule/*/molecule.yml")} - {"default"}):
         yield Step(_feature(name), ("molecule", f"SCENARIO={name}"), "molecule")
     for seed in COVERING_SEEDS:

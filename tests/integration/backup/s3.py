@@ -12,7 +12,6 @@ import hashlib
 import http.client
 import http.server
 import os
-import shutil
 import socket
 import subprocess
 import threading
@@ -23,29 +22,14 @@ from pathlib import Path
 from waiting import eventually
 
 from harness import seaweedfs
-from lab import conda_forge
+from tests import prerequisites
 
 KEY, SECRET = "copies", "canary-of-the-store"
 
 
 def client() -> str:
     """Return the distribution's rclone."""
-    if not shutil.which("rclone"):
-        install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "rclone"]
-        subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
-        environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        subprocess.run(install, capture_output=True, check=True, env=environment)
-    return str(shutil.which("rclone"))
-
-
-def _serves(program: str) -> bool:
-    told = subprocess.run([program, "serve", "s3", "--help"], capture_output=True, text=True, check=False).stdout
-    return "`serve s3` implements" in told
-
-
-def server() -> str:
-    """Return an rclone that can serve S3: 1.65 or later, which few distributions have."""
-    return client() if _serves(client()) else str(conda_forge.ensure("rclone", "rclone") / "bin" / "rclone")
+    return prerequisites.program("rclone")
 
 
 _MAKES = {("PUT", False, False), ("POST", False, True)}
@@ -124,7 +108,15 @@ def store(place: Path) -> Iterator[Account]:
     """Serve ``place/bucket`` as a bucket."""
     (place / "bucket").mkdir(parents=True)
     # Read the port from its output, because a free port cannot be reserved.
-    command = [server(), "serve", "s3", str(place), "--addr=127.0.0.1:0", "--log-level=NOTICE", "--vfs-cache-mode=off"]
+    command = [
+        prerequisites.s3_server(),
+        "serve",
+        "s3",
+        str(place),
+        "--addr=127.0.0.1:0",
+        "--log-level=NOTICE",
+        "--vfs-cache-mode=off",
+    ]
     environment = {**os.environ, "RCLONE_AUTH_KEY": f'"{KEY},{SECRET}"', "RCLONE_CONFIG": os.devnull}
     with (place / "said").open("wb") as said:
         served = subprocess.Popen(command, stdout=said, stderr=said, env=environment)

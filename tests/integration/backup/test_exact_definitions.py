@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -23,8 +22,10 @@ from module_runner import ROOT, Call, play
 from odd_definitions import BEHAVIOUR, ODD, OTHER_CLIENTS
 
 # pylint: disable-next=unused-import
-from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, install_mydumper, pitr_cluster, streamed  # noqa: F401
+from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401
 from waiting import eventually
+
+from tests import prerequisites
 
 pytestmark = pytest.mark.long
 COPY = "/srv/restored/copy"
@@ -32,8 +33,7 @@ COPY = "/srv/restored/copy"
 
 def lend_mydumper(container: str) -> None:
     """Copy this machine's mydumper with its libraries into the container, where its package would remove mysqld."""
-    install_mydumper()
-    programs = [os.path.realpath(str(shutil.which("mydumper")))]
+    programs = [os.path.realpath(prerequisites.program("mydumper"))]
     linked = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=True).stdout
     libraries = sorted({os.path.normpath(path) for path in re.findall(r"(/\S+) \(0x", linked)})
     loader = next(each for each in libraries if "/ld-" in each)

@@ -10,7 +10,6 @@ from __future__ import annotations
 import base64
 import json
 import os
-import shutil
 import subprocess
 import sys
 import threading
@@ -35,6 +34,7 @@ from replica_pair import Pair
 from waiting import eventually
 
 from lab import installation
+from tests import prerequisites
 
 PASSWORD = "backup'canary\\\"%s"
 KEY = base64.b64encode(bytes(range(32))).decode()
@@ -240,18 +240,9 @@ def test_backup_lock_blocks_ddl_during_mysqldump(cluster: Cluster, mutant: str) 
     assert still_copied and changed == bool(mutant), found
 
 
-def install_mydumper() -> None:
-    if not shutil.which("mydumper"):
-        install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "mydumper"]
-        subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
-        subprocess.run(
-            install, capture_output=True, check=True, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        )
-
-
 def mydumper(cluster: Cluster, place: Path, fault: str = "", **more: Any) -> subprocess.Popen[str]:
     """Start a mydumper backup on this machine."""
-    install_mydumper()
+    prerequisites.program("mydumper")
     request_json = cluster.request_json("mydumper", directory=str(place), ca=str(cluster.farm.files / "ca.pem"), **more)
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "build" / "collections"), VARIABLE: fault}
     return _begun([sys.executable, str(Path(__file__).with_name("take_backup.py"))], request_json, env=environment)

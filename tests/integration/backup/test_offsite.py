@@ -37,6 +37,7 @@ from test_binlog_stream import ACCOUNT, PASSWORD, USER, executed, until_has, wri
 from waiting import eventually
 
 from harness.streaming import Service
+from tests import prerequisites
 from tests.unit.backup.fake_remote import lies_in, small, written
 from tests.unit.backup.world import World
 
@@ -267,4 +268,4 @@ def test_unreachable_store_fails_fast(tmp_path: Path) -> None:
             f"[gone]\ntype = s3\nprovider = Other\nendpoint = http://127.0.0.1:{nobody.getsockname()[1]}\n"
         )
         with pytest.raises(HaError, match="refused"):
-            Rclone(s3.server(), str(config), "gone:bucket").listing()
+            Rclone(prerequisites.s3_server(), str(config), "gone:bucket").listing()

@@ -6,7 +6,6 @@ from __future__ import annotations
 import contextlib
 import importlib.util
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -22,6 +21,8 @@ from ansible.plugins.filter.core import get_hash
 from ansible.plugins.test.core import version_compare
 from waiting import eventually
 
+from tests import prerequisites
+
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "haproxy"
 GREETING = b"\x01\x00\x00\x00\x0a"
 
@@ -33,13 +34,7 @@ _spec.loader.exec_module(control)
 
 def program() -> str:
     """Return HAPROXY_PROGRAM, to test another version, or the distribution's HAProxy, which is installed if missing."""
-    if "HAPROXY_PROGRAM" not in os.environ and not shutil.which("haproxy"):
-        subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
-        install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "haproxy"]
-        subprocess.run(
-            install, capture_output=True, check=True, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        )
-    return os.environ.get("HAPROXY_PROGRAM") or str(shutil.which("haproxy"))
+    return os.environ.get("HAPROXY_PROGRAM") or prerequisites.program("haproxy")
 
 
 class Port:

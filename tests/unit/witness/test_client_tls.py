@@ -11,6 +11,8 @@ import sys
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import wire
 
+from tests import prerequisites
+
 from .conftest import PASSWORD
 from .test_service import Running
 
@@ -28,13 +30,9 @@ except ConnectFailed as error:
 """
 
 
-@pytest.mark.parametrize("release", ["", "1.0.2", pytest.param("1.1.1", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", ["", prerequisites.OLDEST_PYMYSQL, pytest.param("1.1.1", marks=pytest.mark.long)])
 def test_login_uses_tls_or_fails(config, monkeypatch, tmp_path_factory, release):
-    place = tmp_path_factory.mktemp("pymysql")
-    if release:
-        subprocess.run(
-            [sys.executable, "-m", "pip", "install", "-qq", f"--target={place}", f"PyMySQL=={release}"], check=True
-        )
+    place = prerequisites.pymysql(release) if release else tmp_path_factory.mktemp("pymysql")
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(place), *sys.path])}
 
     def log_in(ca):
