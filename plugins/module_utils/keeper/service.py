@@ -42,6 +42,7 @@ from . import (
 from .address import Vip
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
+from .lost_ack import LostAcknowledgement
 from .missed_failover import MissedFailover
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
@@ -378,6 +379,7 @@ def _start_polling_peers(
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
     limits = flow_control.Settings(settings.max_failover_lag, settings.timing, os.path.dirname(settings.status_file))
     inform = functools.partial(log, INFO)
+    LostAcknowledgement(local_state, quorum, opener, clock, settings.timing, inform).start()
     flow_control.FlowControl(limits, local_state, opener, quorum, Poller(connect), clock, inform).start()
 
 

@@ -251,7 +251,8 @@ class Receiver(threading.Thread):
         sink = _Sink(tail, progress, self._require_space)
         copier = RelayCopier(sink, semi_sync=progress.semi_sync)
         buffer, filled = bytearray(_BUFFER), 0
-        # This acknowledges all of the set, so it must be durable.
+        # The source skips this set, and the next acknowledgement covers it too, so it must be durable. The request
+        # itself acknowledges nothing; see ``keeper/lost_ack_plan.py``.
         _send(connection, protocol.dump_gtid(tail.view.received, self._config.server_id))
         while not self._stopped.is_set():
             filled += _receive(connection, memoryview(buffer)[filled:])
