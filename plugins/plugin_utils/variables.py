@@ -159,6 +159,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_continue_in": Variable(values.text),
     "mysql_ha_decided_by": Variable(values.operator_name),
     "mysql_ha_lower_k": Variable(values.one_of("never", "to_remaining"), "never"),
+    "mysql_ha_replace_primary": Variable(values.text),
     "mysql_ha_expendable": Variable(values.names(), []),
     "mysql_ha_rebuild": Variable(values.names(), []),
     "mysql_ha_system_updates": Variable(values.yes_no, False),
