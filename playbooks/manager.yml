@@ -18,3 +18,12 @@
     - name: Install or update the manager
       ansible.builtin.include_role:
         name: lossless.mysql_ha.manager
+
+    - name: Register the HAProxy hosts
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.haproxy
+        tasks_from: register
+      # The lookup fails in an inventory whose clusters name different HAProxy hosts.
+      when:
+        - inventory_hostname == ansible_play_batch[0]
+        - query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true, errors='ignore') | length > 0

@@ -182,6 +182,14 @@
   roles:
     - role: lossless.mysql_ha.manager
       manager_forget_clusters: false
+  tasks:
+    - name: Unregister the HAProxy hosts if the inventory has none
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.haproxy
+        tasks_from: register
+      when:
+        - inventory_hostname == ansible_play_batch[0]
+        - query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) | length == 0
 
 - name: Deploy the manager of a group, where the inventory has hosts for it or it is installed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', skippable=true, reachable=true, topology='innodb_cluster') }}"

@@ -30,6 +30,7 @@ TIMEOUT = 2.0
 MAX_BYTES = 128 * 1024
 NOT_POLLED = "it has not been polled yet"
 _DIRECTORY = os.path.dirname(PATH)
+_CHUNK = re.compile(rb"([0-9A-Fa-f]{1,16})\r\n")
 _REGISTER = "run the playbook lossless.mysql_ha.haproxy"
 
 
@@ -138,7 +139,7 @@ def _registered(directory: str, cluster: str) -> list[_Endpoint]:
 
 
 async def _fetch(endpoint: _Endpoint) -> str:
-    """Return the body of the report. HTTP/1.0 rules out chunks, and no redirect is followed."""
+    """Return the body of the report. No redirect is followed."""
     reader, writer = await asyncio.open_connection(endpoint.host, endpoint.port)
     answer = b""
     with contextlib.closing(writer):
@@ -149,4 +150,18 @@ async def _fetch(endpoint: _Endpoint) -> str:
                 raise ValueError(f"the answer is longer than {MAX_BYTES} bytes")
     if not re.match(rb"HTTP/1\.[01] 200 ", answer):
         raise ValueError("it has no report for this cluster")
-    return answer.partition(b"\r\n\r\n")[2].decode("ascii", "replace")
+    head, _blank_line, body = answer.partition(b"\r\n\r\n")
+    # HAProxy may send chunks even to an HTTP/1.0 client.
+    return (_join_chunks(body) if b"chunked" in head.lower() else body).decode("ascii", "replace")
+
+
+def _join_chunks(body: bytes) -> bytes:
+    chunks: list[bytes] = []
+    offset = 0
+    while header := _CHUNK.match(body, offset):
+        size = int(header[1], 16)
+        if not size:
+            return b"".join(chunks)
+        chunks.append(body[header.end() : header.end() + size])
+        offset = header.end() + size + len(b"\r\n")
+    raise ValueError("the answer is incomplete")

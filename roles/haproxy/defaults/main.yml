@@ -10,6 +10,10 @@ haproxy_writer_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_wri
 haproxy_reader_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_reader_port') }}"
 haproxy_max_connections: 4096
 
+# --- the report for the managers; -1 and "" derive the values ---
+haproxy_report_port: -1
+haproxy_report_address: ""
+
 # --- health checks; durations in seconds ---
 haproxy_check_interval: 0.3
 haproxy_check_failures: 5

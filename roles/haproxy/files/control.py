@@ -72,7 +72,7 @@ def parse_config(text: str) -> Config:
             config.socket = words[1]
         elif keyword == "server-state-file":
             config.state_file = words[0]
-        elif keyword == "bind":
+        elif keyword == "bind" and section != "report":
             config.binds.setdefault(section, []).append(parse_endpoint(words[0]))
         elif keyword == "server":
             name, address, *options = words
@@ -217,7 +217,7 @@ def verify(config: Config, timeout: float, without_primary: bool = False) -> dic
             break
         time.sleep(0.2)
 
-    servers = [server for server in config.servers if server.checked]
+    servers = [server for server in config.servers if server.checked and server.backend != "write_ports"]
     members: dict[str, dict[str, tuple[int, str]]] = {}
     with ThreadPoolExecutor(len(servers)) as pool:
         for server, state in zip(servers, pool.map(probe, [server.endpoint for server in servers])):

@@ -57,9 +57,10 @@ def bind_error(address: str, port: int) -> OSError | None:
     return None
 
 
-def listener_problems(wanted: list[tuple[str, int]], config: Path, own: set[tuple[str, int]]) -> Iterator[str]:
+def listener_problems(
+    wanted: list[tuple[str, int]], config: Path, own: set[tuple[str, int]], port_advice: str, address_advice: str
+) -> Iterator[str]:
     """Check each listener against the other instances, running or not, and against the kernel."""
-    advice = "Set mysql_ha_haproxy_writer_port and mysql_ha_haproxy_reader_port to free ports"
     others = {
         path.stem: endpoints(path.read_text(encoding="utf-8"), "bind")
         for path in sorted(config.parent.glob("*.cfg"))
@@ -70,13 +71,30 @@ def listener_problems(wanted: list[tuple[str, int]], config: Path, own: set[tupl
         owners = [name for name, binds in others.items() if any(overlap(listener, bind) for bind in binds)]
         error = bind_error(address, port)
         if owners:
-            yield f"Port {port} on {address} belongs to the HAProxy instance of the cluster {owners[0]}. {advice}."
+            yield f"Port {port} on {address} belongs to the HAProxy instance of the cluster {owners[0]}. {port_advice}."
         elif any(other != listener and overlap(listener, other) for other in wanted):
             yield f"haproxy_listen_addresses has a wildcard beside an address that it covers ({address}). Remove one."
         elif error is not None and error.errno != errno.EADDRINUSE:
-            yield f"Cannot listen on {address}: {error.strerror}. Set haproxy_listen_addresses to local addresses."
+            yield f"Cannot listen on {address}: {error.strerror}. {address_advice}."
         elif error is not None and not any(overlap(listener, bind) for bind in own):
-            yield f"Port {port} on {address} is in use (see: ss -ltnp sport = {port}). {advice}, or stop that program."
+            yield (
+                f"Port {port} on {address} is in use (see: ss -ltnp sport = {port})."
+                f" {port_advice}, or stop that program."
+            )
+
+
+def report_problems(report: dict[str, Any], ports: list[int], config: Path, own: set[tuple[str, int]]) -> list[str]:
+    port_advice = "Set haproxy_report_port to a free port (0 turns the report off)"
+    address_advice = "Set haproxy_report_address to a local IP address"
+    if not report["port"]:
+        return []
+    if report["port"] in ports or report["port"] > 65535:
+        return [f"The report for the managers cannot have port {report['port']}. {port_advice}."]
+    try:
+        address = str(ipaddress.ip_address(report["address"]))
+    except ValueError:
+        return [f"Cannot listen on {report['address']!r}. {address_advice}."]
+    return list(listener_problems([(address, report["port"])], config, own, port_advice, address_advice))
 
 
 def check(request: dict[str, Any]) -> dict[str, Any]:
@@ -115,8 +133,21 @@ def check(request: dict[str, Any]) -> dict[str, Any]:
     if writer_port == reader_port:
         problems.append(f"The writer and the reader endpoint both have port {writer_port}. Give them different ports.")
     own = endpoints(installed, "bind") if is_running(request["socket"]) else set()
-    problems += listener_problems([(address, port) for address in addresses for port in request["ports"]], config, own)
-    return {"problems": list(dict.fromkeys(problems)), "listen_addresses": addresses, "servers": servers}
+    problems += listener_problems(
+        [(address, port) for address in addresses for port in request["ports"]],
+        config,
+        own,
+        "Set mysql_ha_haproxy_writer_port and mysql_ha_haproxy_reader_port to free ports",
+        "Set haproxy_listen_addresses to local addresses",
+    )
+    report = {**request["report"], "port": int(request["report"]["port"])}
+    problems += report_problems(report, request["ports"], config, own)
+    return {
+        "problems": list(dict.fromkeys(problems)),
+        "listen_addresses": addresses,
+        "servers": servers,
+        "report": report,
+    }
 
 
 if __name__ == "__main__":

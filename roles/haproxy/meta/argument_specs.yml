@@ -43,6 +43,15 @@ argument_specs:
         description:
           - The maximum number of client connections of both endpoints together. Further clients wait.
         type: int
+      haproxy_report_port:
+        description:
+          - The port of the read-only report from which the managers learn which members this host can reach.
+          - V(-1) means the writer port plus 3310, which is 8310 by default. V(0) turns the report off.
+        type: int
+      haproxy_report_address:
+        description:
+          - The IP address of the report. When empty, it listens on all addresses, and the managers use C(mysql_ha_address).
+        type: str
       haproxy_check_interval:
         description:
           - Seconds between health checks of the primary. Also the connect timeout of a check, so it must be well above the
@@ -88,4 +97,9 @@ argument_specs:
     short_description: Only check that the deployed endpoints work
     description:
       - Connects through both endpoints, and to every member. Changes nothing.
+    options: *options
+  register:
+    short_description: Only tell the managers where the proxies report
+    description:
+      - Writes the list of the inventory's HAProxy hosts to every manager host. Run it on any one host.
     options: *options

@@ -23,3 +23,7 @@
     - name: Remove the instance
       ansible.builtin.include_tasks: remove.yml
       when: haproxy_state == 'absent'
+
+    - name: Register the proxies with the managers
+      ansible.builtin.include_tasks: register.yml
+      when: inventory_hostname == ansible_play_batch[0]

@@ -49,13 +49,50 @@ __haproxy_servers: >-
   {%- endfor -%}
   {{ found }}
 
+# Where each of the cluster's proxies reports. The default port follows the writer port, which differs between the
+# instances of a host. A host that this run has checked gives its own values, which may be parameters of the role.
+__haproxy_report_offset: 3310
+__haproxy_report_path: "/{{ __haproxy_instance }}/report"
+__haproxy_report_port: >-
+  {%- set port, writer = query('lossless.mysql_ha.value', 'haproxy_report_port', 'haproxy_writer_port') -%}
+  {{ port if port >= 0 else (writer + __haproxy_report_offset) % 65536 }}
+__haproxy_proxies: >-
+  {%- set found = [] -%}
+  {%- for host in query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) | sort -%}
+  {%- set own = hostvars[host] -%}
+  {%- set address, cluster, writer = query('lossless.mysql_ha.value', 'mysql_ha_address', 'mysql_ha_cluster',
+                                           'mysql_ha_haproxy_writer_port', host=host) -%}
+  {%- set checked = (own['__haproxy_preflight'].stdout | default('{}') | from_json).report | default({}) -%}
+  {%- set port = checked.port | default(own.haproxy_report_port) | default(-1) | int(-1) -%}
+  {%- set bound = checked.address | default(own.haproxy_report_address) | default('', true) -%}
+  {#- An extra variable shows on every host, also on those that --limit leaves out. -#}
+  {%- set removing = haproxy_state == 'absent' -%}
+  {%- set absent = host in ansible_play_hosts_all and not checked if removing else own.haproxy_state | default('') == 'absent' -%}
+  {%- if not absent and (checked.path | default('') == __haproxy_report_path
+                         or own.haproxy_cluster | default(cluster, true) | string == __haproxy_cluster) -%}
+  {%- set _ = found.append({
+        'name': host,
+        'host': address if bound in ['', '0.0.0.0', '::'] else bound,
+        'port': port if port >= 0 else (own.haproxy_writer_port | default(writer, true) | int + __haproxy_report_offset) % 65536,
+        'path': __haproxy_report_path}) -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ found if found | selectattr('port') | list else [] }}
+__haproxy_managers: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, skippable=true, reachable=true) }}"
+__haproxy_registration: "/etc/lossless-mysql-ha/proxies.{{ __haproxy_cluster | urlencode | replace('/', '%2F') }}.json"
+
 __haproxy_request:
+  report:
+    # A wildcard, so that a sidecar still starts after its host's address has changed.
+    address: "{{ lookup('lossless.mysql_ha.value', 'haproxy_report_address') or ('::' if ':' in __haproxy_host_address else '0.0.0.0') }}"
+    port: "{{ __haproxy_report_port }}"
+    path: "{{ __haproxy_report_path }}"
   config: "{{ __haproxy_config }}"
   socket: "{{ __haproxy_run_prefix }}.sock"
   listen_addresses: "{{ __haproxy_listen_addresses }}"
   ports: "{{ query('lossless.mysql_ha.value', 'haproxy_writer_port', 'haproxy_reader_port') }}"
   servers: "{{ __haproxy_servers }}"
-# The result of the preflight: listen_addresses and servers, with names resolved.
+# The result of the preflight: listen_addresses, report and servers, with names resolved.
 __haproxy_plan: "{{ __haproxy_preflight.stdout | from_json }}"
 # "HA-Proxy version 1.8.27-493ce0b 2020/11/06", "HAProxy version 3.2.4-1 2025/08/13"
 __haproxy_version: "{{ __haproxy_version_output.stdout | regex_search('version ([0-9]+[.][0-9]+)', '\\1') | first }}"

@@ -73,6 +73,29 @@ def test_a_delayed_replica_is_not_in_the_reader_backend() -> None:
     assert "server db2 10.0.0.12:4407 " in writer and ":3306" not in writer and ":4406" not in writer
 
 
+@pytest.mark.parametrize(
+    ("app1", "expected"),
+    [
+        ({}, [("10.0.0.30", 8310)]),
+        ({"mysql_ha_haproxy_writer_port": "5002"}, [("10.0.0.30", 8312)]),
+        ({"haproxy_report_port": "9000", "haproxy_report_address": "10.1.0.30"}, [("10.1.0.30", 9000)]),
+        ({"haproxy_report_port": 0}, [("10.0.0.30", 0)]),
+        ({"haproxy_state": "absent"}, []),
+        ({"mysql_ha_cluster": "another"}, []),
+    ],
+)
+def test_managers_are_told_the_port_that_each_proxy_binds(app1: dict[str, Any], expected: list[Any]) -> None:
+    found = render("haproxy", "control1", "__haproxy_proxies", {"app1": app1})
+    assert [(each["host"], each["port"]) for each in found] == [*expected, ("10.0.0.20", 8310)]
+    for _host, port in expected:
+        assert render("haproxy", "app1", "__haproxy_report_port", {"app1": app1}) == port
+
+
+def test_no_proxy_is_registered_if_all_reports_are_off() -> None:
+    own = {name: {"haproxy_report_port": 0} for name in ("app1", "control1")}
+    assert render("haproxy", "app1", "__haproxy_proxies", own) == []
+
+
 def test_old_versions_get_no_directive_that_they_lack() -> None:
     assert "srvtcpka-idle" in configuration("2.4") and "tcpka-" not in configuration("1.8")
 
@@ -114,6 +137,7 @@ def request_(ports: list[socket.socket], tmp_path: Path, monkeypatch: pytest.Mon
         "listen_addresses": ["127.0.0.1"],
         "ports": [port.getsockname()[1] for port in ports],
         "servers": [SERVER],
+        "report": {"port": 0},
     }
 
 
@@ -124,6 +148,7 @@ def installed(request: dict[str, Any]) -> str:
 
 def test_names_are_resolved_for_the_configuration(request_: dict[str, Any]) -> None:
     found = check({**request_, "servers": [{**SERVER, "host": "localhost"}]})
+    assert found.pop("report") == request_["report"]
     assert found == {"problems": [], "listen_addresses": ["127.0.0.1"], "servers": [{**SERVER, "host": "127.0.0.1"}]}
 
 
@@ -132,6 +157,8 @@ def test_names_are_resolved_for_the_configuration(request_: dict[str, Any]) -> N
     [
         ({"servers": [{**SERVER, "write_port": 0}]}, "mysql_ha_write_port is 0 on db1"),
         ({"servers": [{**SERVER, "health_port": 0}]}, "mysql_ha_health_port is 0 on db1"),
+        ({"report": {"address": "127.0.0.1", "port": 70000}}, "Set haproxy_report_port"),
+        ({"report": {"address": "*", "port": 8310}}, "Set haproxy_report_address"),
         ({"servers": []}, "haproxy_members is empty"),
         ({"listen_addresses": ["*"]}, "haproxy_listen_addresses has '*'"),
         ({"listen_addresses": ["192.0.2.1"]}, "Cannot listen on 192.0.2.1"),
