@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 import tempfile
+from pathlib import Path
 
+from lab import apt
 from lab.config import CHECKOUT
 
 MONITORING = CHECKOUT / "extensions" / "monitoring"
@@ -16,9 +17,8 @@ def program(name: str) -> str:
     """Return the path of ``prometheus`` or ``promtool``, downloading it if necessary."""
     path = shutil.which(name) or str(_UNPACK_DIR / "usr" / "bin" / name)
     if not shutil.which(path):
-        # Before Debian 13 one package has both.
-        fetch = f"{{ apt-get download {name} || apt-get download prometheus; }}"
         with tempfile.TemporaryDirectory() as place:
-            script = f'{fetch} || {{ apt-get update && {fetch}; }} && dpkg --extract ./*.deb "$0"'
-            subprocess.run(["sh", "-c", script, str(_UNPACK_DIR)], cwd=place, check=True, capture_output=True)
+            # Before Debian 13 one package has both.
+            apt.download([name, "prometheus"], Path(place))
+            apt.run("dpkg", "--extract", str(next(Path(place).glob("*.deb"))), str(_UNPACK_DIR))
     return path

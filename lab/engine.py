@@ -16,9 +16,9 @@ import docker.errors
 import requests.exceptions
 from docker import DockerClient
 
-from lab import labels
+from lab import apt, labels
 from lab.errors import LabError
-from lab.process import apt_install, run, wait_until
+from lab.process import run, wait_until
 from lab.progress import log_progress
 
 RUN_DIR = Path("/run/mysql-ha-lab")
@@ -92,7 +92,7 @@ def _install() -> None:
     ]
     if missing:
         log_progress(f"no Docker engine is running: installing {' and '.join(missing)}")
-        apt_install(missing)
+        apt.install(missing)
 
 
 def _start() -> None:

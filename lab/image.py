@@ -9,10 +9,10 @@ from pathlib import Path
 import docker.errors
 from docker import DockerClient
 
-from lab import engine, mirror
+from lab import apt, engine, mirror
 from lab.config import Config
 from lab.errors import LabError
-from lab.process import apt_install, run
+from lab.process import run
 from lab.progress import log_progress
 
 RECIPE = Path(__file__).resolve().parent / "image"
@@ -68,7 +68,7 @@ def ensure(client: DockerClient, config: Config) -> str:
 def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
     if not shutil.which("mmdebstrap"):
         log_progress("installing mmdebstrap")
-        apt_install(["mmdebstrap"])
+        apt.install(["mmdebstrap"])
     source = config.mirror or mirror.of_this_machine()
     config.state.mkdir(parents=True, exist_ok=True)
     tar = config.state / "image.tar"

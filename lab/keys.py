@@ -6,14 +6,15 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from lab import apt
 from lab.config import Config
-from lab.process import apt_install, run
+from lab.process import run
 
 
 def ensure(config: Config) -> str:
     """Make the key pair if there is none; return the public key."""
     if not (shutil.which("ssh") and shutil.which("ssh-keygen")):
-        apt_install(["openssh-client"])
+        apt.install(["openssh-client"])
     config.ssh_key.parent.mkdir(parents=True, exist_ok=True)
     if not config.ssh_key.exists():
         command = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", config.name, "-f", str(config.ssh_key)]

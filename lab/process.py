@@ -34,17 +34,6 @@ def run(
     return done.stdout
 
 
-def apt_install(packages: Sequence[str]) -> None:
-    """Install packages of this machine's own distribution."""
-    hint = f"install {' '.join(packages)} manually and run this again"
-    if os.geteuid() != 0:
-        raise LabError(f"cannot install {' '.join(packages)} without root; {hint}")
-    quiet = {"DEBIAN_FRONTEND": "noninteractive"}
-    command = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=300", *packages]
-    run(["apt-get", "update", "-q"], timeout=300, hint=hint, env=quiet)
-    run(command, timeout=600, hint=hint, env=quiet)
-
-
 def wait_until(
     condition: Callable[[], bool], *, deadline: float, what: str, hint: str | Callable[[], str], every: float = 0.2
 ) -> None:
