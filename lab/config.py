@@ -67,11 +67,13 @@ class Config:
     named_layout: layouts.Layout | None = None
     journaled: bool = False
     dedicated: bool = False
+    owner: Path | None = None
+    """The checkout that created the lab, if it is another one."""
 
     @property
     def path_hash(self) -> str:
         """A hash that distinguishes this checkout's Docker objects from those of other clones."""
-        return path_hash(self.checkout)
+        return path_hash(self.owner or self.checkout)
 
     @property
     def packages_mysql(self) -> bool:
@@ -189,7 +191,8 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
             raise LabError(f"{name}={answer}: must be yes or no")
         return answer == "yes"
 
-    name = get("LAB_NAME", f"mysqlha-{path_hash(checkout)}")
+    owner = Path(given["LAB_CHECKOUT"]).resolve() if given.get("LAB_CHECKOUT") else None
+    name = get("LAB_NAME", f"mysqlha-{path_hash(owner or checkout)}")
     if not name.replace("-", "").isalnum() or not name[0].isalnum():
         raise LabError(f"LAB_NAME '{name}': letters, digits and hyphens only; choose another")
     try:
@@ -230,6 +233,7 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         routed=routed,
         haproxy=get_bool("LAB_HAPROXY", "no"),
         acknowledgement=get("LAB_ACKNOWLEDGEMENT", ""),
+        owner=owner,
         distance=get("LAB_DISTANCE", ""),
     )
     config = _companion(config, companion, layout)
