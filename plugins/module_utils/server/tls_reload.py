@@ -36,8 +36,12 @@ def reload_tls(session: Session, connect: Callable[[], Session], *, within: floa
 
     settings, begun = session.one(_SETTINGS, within=within), handshakes()
     deadline = Deadline(min(float(settings["timeout"]), within))
-    for stalled in deadline.wait_until(lambda: begun & handshakes(), 0.1, lambda left: not left):
-        client_sessions.end(session, stalled, within=within)
+    stalled = deadline.wait_until(lambda: begun & handshakes(), 0.1, lambda left: not left)
+    for thread in stalled:
+        client_sessions.end(session, thread, within=within)
+    # KILL closes the socket, but until its thread ends, that still reads and writes the file descriptor. A new
+    # connection would get the same descriptor, and lose its data or receive the other handshake's TLS alert.
+    Deadline(within).wait_until(lambda: not stalled & handshakes(), 0.02)
     # An adopted server has no certificate for the admin interface before its first restart, and would raise error 3888.
     for channel in ("mysql_main", "mysql_admin") if settings["mysql_admin"] else ("mysql_main",):
         with contextlib.closing(connect()) as reloading:

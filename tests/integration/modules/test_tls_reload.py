@@ -9,6 +9,7 @@ import struct
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import tls_reload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.tls_reload import reload_tls
 from pymysql.constants import CLIENT
@@ -75,3 +76,20 @@ def test_reload_with_stalled_and_overlapping_handshakes(fresh, monkeypatch):
         configure("-missing")
         with pytest.raises(StatementFailed, match="certificate"):
             reload_tls(session, connect_during_new_handshakes, within=10)
+
+
+@pytest.mark.long
+def test_killed_handshake_never_breaks_the_next_connection_of_the_reload(fresh, monkeypatch):
+    cluster = fresh(1)
+    (server,) = cluster.servers
+    monkeypatch.setattr(tls_reload, "_SETTINGS", tls_reload._SETTINGS.replace("@@GLOBAL.connect_timeout", "0.02"))
+
+    def connect():
+        return Session.connect(server.name, server.address, 33062, cluster.login, within=10)
+
+    with contextlib.closing(connect()) as session:
+        for _round in range(100):
+            with socket.create_connection((server.address, 3306), 10) as client:
+                client.recv(1024)
+                client.sendall(SSL_REQUEST)
+                reload_tls(session, connect, within=10)
