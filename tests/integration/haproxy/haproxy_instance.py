@@ -58,6 +58,14 @@ class Port:
         self._listener.listen(128)
         threading.Thread(target=self._accept, args=(self._listener,), daemon=True).start()
 
+    def drop(self) -> None:
+        """Let new connections time out, by filling the accept queue."""
+        self.close()
+        self._listener = self._bound()
+        self._listener.listen(0)
+        with contextlib.suppress(TimeoutError):
+            socket.create_connection((self._address, self.number), 1).close()
+
     def close(self) -> None:
         """Refuse new connections. Established ones stay, so that a test sees what HAProxy does with them."""
         if self._listener:
@@ -148,8 +156,8 @@ class Instance:
         self.file = directory / "test.cfg"
         self._program = program()
         self._process: subprocess.Popen[bytes] | None = None
-        self._ports = [Port("127.0.0.1", print) for _endpoint in range(2)]
-        self.writer, self.reader = (port.number for port in self._ports)
+        self._ports = [Port("127.0.0.1", print) for _endpoint in range(3)]
+        self.writer, self.reader, self.report = (port.number for port in self._ports)
 
     def configure(self, members: list[Member], addresses: tuple[str, ...] = ("127.0.0.1",), **variables: Any) -> None:
         environment = jinja2.Environment(trim_blocks=True, undefined=jinja2.StrictUndefined)
@@ -160,7 +168,11 @@ class Instance:
             "haproxy_writer_port": self.writer,
             "haproxy_reader_port": self.reader,
             "haproxy_max_connections": 200,
-            "__haproxy_plan": {"listen_addresses": addresses, "servers": [member.server() for member in members]},
+            "__haproxy_plan": {
+                "listen_addresses": addresses,
+                "servers": [member.server() for member in members],
+                "report": {"address": "127.0.0.1", "port": self.report, "path": "/test/report"},
+            },
             "__haproxy_run_directory": self.directory,
             "__haproxy_run_prefix": self.directory / "test",
             "__haproxy_version": ".".join(version.split(".")[:2]),
