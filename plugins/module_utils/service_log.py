@@ -6,10 +6,13 @@ The loggers are not part of the ``logging`` hierarchy, so the configuration of t
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import logging
 import os
+import queue
 import sys
+import threading
 from typing import Callable, Optional, TextIO
 
 INFO, WARNING, ERROR = 6, 4, 3
@@ -51,6 +54,39 @@ class _LineHandler(logging.Handler):
                 _discard_output(stream)
 
 
+class BackgroundHandler(logging.Handler):
+    """Writes to a file descriptor in a thread. While that blocks, lines beyond ``capacity`` are counted and dropped."""
+
+    def __init__(self, descriptor: int, capacity: int = 10_000) -> None:
+        super().__init__()
+        self._descriptor, self._capacity, self._dropped = descriptor, capacity, 0
+        self._lines: queue.SimpleQueue[Optional[str]] = queue.SimpleQueue()
+        self._thread = threading.Thread(target=self._write, name="log", daemon=True)
+        self._thread.start()
+
+    def emit(self, record: logging.LogRecord) -> None:
+        if self._lines.qsize() >= self._capacity:
+            self._dropped += 1
+            return
+        if self._dropped:
+            self._lines.put(f"<{WARNING}>{self._dropped} lines were dropped while the log was blocked")
+            self._dropped = 0
+        self._lines.put(" ".join(self.format(record).splitlines()))
+
+    def finish(self) -> None:
+        """Wait up to a second for the remaining lines."""
+        self._lines.put(None)
+        self._thread.join(1.0)
+
+    def _write(self) -> None:
+        for line in iter(self._lines.get, None):
+            # Not through sys.stderr, whose lock a blocked thread would keep from the exiting interpreter.
+            data = f"{line}\n".encode(errors="backslashreplace")
+            with contextlib.suppress(OSError):
+                while data:
+                    data = data[os.write(self._descriptor, data) :]
+
+
 def _discard_output(stream: TextIO) -> None:
     """Redirect a stream that has no reader to /dev/null. Otherwise the flush at exit fails, with exit code 120."""
     with open(os.devnull, "wb") as null:
@@ -72,6 +108,14 @@ _PLAIN = _logger("%(message)s", lambda: sys.stderr)
 def log(priority: int, text: str) -> None:
     """Log a line to stderr, with the prefix of a syslog priority."""
     _WITH_PRIORITY.log(_LEVELS.get(priority, logging.INFO), text, extra={"priority": priority})
+
+
+def write_in_background() -> None:
+    """Never let ``log`` block from now on. journald stops reading when its disk hangs."""
+    (direct,), handler = _WITH_PRIORITY.handlers, BackgroundHandler(2)
+    handler.setFormatter(direct.formatter)
+    _WITH_PRIORITY.handlers = [handler]
+    atexit.register(handler.finish)
 
 
 def log_plain(text: str) -> None:

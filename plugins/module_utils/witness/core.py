@@ -24,6 +24,9 @@ from .orders import Source
 from .receiver import Progress, Receiver
 from .tail import FILE_SIZE, Tail
 
+_STATUS_WAIT, _CHECKPOINT_WAIT = 0.05, 0.5
+"""Seconds for which the status, and an out-of-band heartbeat, wait for another thread that is writing to the disk."""
+
 
 class Witness:
     """The methods raise ``OSError`` if the disk fails.
@@ -53,6 +56,8 @@ class Witness:
         self._receiver: Optional[Receiver] = None
         self._may_resume = False
         """A freeze could not be made durable, so a restart would start the receiver."""
+        self._freeze: Optional[object] = None if stored.is_running(config.directory) else object()
+        """Identifies a durable freeze, until a command begins to change what the witness has received."""
         self._commands = threading.RLock()
         self._saving = threading.Lock()
 
@@ -122,22 +127,28 @@ class Witness:
         """Keep an out-of-band heartbeat. One that reports another semi-sync state is stored at once, if possible."""
         self.heartbeat = text
         if _reported_state(text) != _reported_state(self._checkpoints.stored.heartbeat):
-            with contextlib.suppress(OSError):
-                self.store_checkpoint()
+            # A disk that hangs keeps the lock, and the periodic checkpoint then stores it.
+            with _try_lock(self._checkpointing, _CHECKPOINT_WAIT) as locked, contextlib.suppress(OSError):
+                if locked:
+                    self.store_checkpoint()
 
     # --- statements --------------------------------------------------------------------------------------------------
 
     def status(self, password: Optional[str] = None) -> dict[str, Any]:
         """Return the status. If the receiver is OFF in it, the witness is frozen, also after a restart.
 
+        It does not wait for a command whose disk hangs. A freeze that is not durable yet is never reported as one.
+
         :param password: a replication password to compare with the one in use.
         """
-        with self._commands:
+        with _try_lock(self._commands, _STATUS_WAIT) as locked:
+            freeze = self._freeze
             orders, progress = self.orders, dataclasses.replace(self.progress)
             view, source = self.tail.view, orders.source
             why = self.forgotten or self.tail.damage
-            if progress.state == OFF and (self._may_resume or stored.is_running(self.config.directory)):
-                progress.state = CONNECTING
+            if progress.state == OFF and not (freeze is not None and freeze is self._freeze):
+                may_resume = not locked or self._may_resume or stored.is_running(self.config.directory)
+                progress.state = CONNECTING if may_resume else OFF
         return {
             "server_uuid": orders.server_uuid,
             "server_id": self.config.server_id,
@@ -166,6 +177,7 @@ class Witness:
                 raise HaError("witness_refused", "the witness has no source")
             if self.progress.state != OFF:
                 return
+            self._freeze = None
             stored.set_running(self.config.directory, True)
             progress = self.progress
             progress.state, progress.error_number, progress.error = CONNECTING, 0, ""
@@ -182,6 +194,7 @@ class Witness:
             self._may_resume = True
             stored.set_running(self.config.directory, False)
             self._may_resume, self.progress.error_number, self.progress.error = False, 0, ""
+            self._freeze = self._freeze or object()
 
     def acknowledge(self, on: bool) -> None:
         """Set whether the receiver acknowledges from its next start."""
@@ -197,6 +210,7 @@ class Witness:
         wanted, executed = Source(**source, password=password), GtidSet.parse(base)
         with self._command():
             self._require_stopped()
+            self._freeze = None
             if self.tail.view.received < executed:
                 self.tail.restart_from(executed)
             self._save(source=wanted, acknowledge=bool(acknowledge))
@@ -211,6 +225,7 @@ class Witness:
         """
         with self._command(), self._checkpointing:
             self._require_stopped()
+            self._freeze = None
             gtids = self.tail.view.received if errant is None else GtidSet.parse(errant)
             if errant is None and gtids:
                 forgotten.record(self.config.directory, "it was emptied with WITNESS RESET")
@@ -259,6 +274,16 @@ class Witness:
         with self._commands:
             yield
         self.changed.set()
+
+
+@contextlib.contextmanager
+def _try_lock(lock: threading.RLock, within: float) -> Iterator[bool]:
+    locked = lock.acquire(timeout=within)
+    try:
+        yield locked
+    finally:
+        if locked:
+            lock.release()
 
 
 def _reported_state(text: str) -> Optional[Heartbeat]:

@@ -260,6 +260,9 @@ class Receiver(threading.Thread):
             buffer[: filled - used], filled = buffer[used:filled], filled - used
             copier.flush()
             tail.sync()
+            if self._stopped.is_set():
+                # The sync may have hung for any time since the stop was requested.
+                copier.requests.clear()
             # Acknowledge every position: MySQL may miscount if a replica skips one (``dialect.MAX_COPIES``).
             for file, position in copier.requests:
                 _send(connection, protocol.acknowledgement(file, position))

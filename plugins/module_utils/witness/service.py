@@ -16,7 +16,7 @@ from .. import durable_file
 from ..errors import HaError
 from ..mysql_errors import ER
 from ..server.witness import VERSION_SUFFIX
-from ..service_log import ERROR, INFO, WARNING, log
+from ..service_log import ERROR, INFO, WARNING, log, write_in_background
 from ..service_runner import Systemd, argument_parser, exit_code, on_stop_signal
 from . import config
 from .accounts import CONTROL, REJOIN, Authenticator
@@ -207,6 +207,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         settings = config.load(options.config)
         if not options.check:
+            write_in_background()
             run(settings)
     except HaError as error:
         log(ERROR, str(error))
