@@ -43,12 +43,16 @@ def publish(session: Session, problems: Sequence[Problem], *, within: float, war
 
 def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:
     """Return the problems that this server's keeper reports; None if no keeper reports."""
-    for text in out_of_band_heartbeat.keeper_variable(session, VARIABLE, within=within):
-        try:
-            return tuple(Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"])) for e in json.loads(text))
-        except (KeyError, TypeError, ValueError):
-            continue
-    return None
+    reports = map(parse, out_of_band_heartbeat.keeper_variable(session, VARIABLE, within=within))
+    return next((report for report in reports if report is not None), None)
+
+
+def parse(text: str) -> Optional[tuple[Problem, ...]]:
+    """Parse a report; return None if the text is not one."""
+    try:
+        return tuple(Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"])) for e in json.loads(text))
+    except (KeyError, TypeError, ValueError):
+        return None
 
 
 def findings(reports: Reports, primary: Optional[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
