@@ -3,15 +3,20 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
 import socket
 import tempfile
 import threading
+import time
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.proxies import Proxies
 from haproxy_instance import Client, Instance, Member, control, peer
 from waiting import eventually
 
@@ -187,3 +192,21 @@ def test_ipv6_works_on_both_sides(stopped: Instance) -> None:
         assert control.verify(stopped.config, 10)["problems"] == []
     finally:
         member.release()
+
+
+def test_the_manager_learns_of_rejected_dropped_and_unchecked_members(stopped: Instance, members: list[Member]) -> None:
+    stopped.configure(members)
+    stopped.start()
+    entry = {"name": "app1", "host": "127.0.0.1", "port": stopped.report, "path": "/test/report"}
+    (stopped.directory / "proxies.test.json").write_text(json.dumps({"proxies": [entry]}))
+    with contextlib.closing(Proxies(str(stopped.directory))) as proxies:
+        proxies.tick(SimpleNamespace(name="test", members=members, innodb_cluster=False))
+        eventually(lambda: [len(each.reaches) for each in proxies.of("test")] == [4], what="all are reached")
+        began = time.monotonic()
+        members[0].write.close()
+        members[1].write.drop()
+        members[2].health.close()
+        eventually(lambda: set(proxies.of("test")[0].cut_off) == {"db1", "db2", "db3"}, what="three are cut off")
+        (report,) = proxies.of("test")
+    assert report.reaches == {"db4"}
+    assert all(-1.5 < since - began < 3 for since in report.cut_off.values())
