@@ -102,7 +102,7 @@ def listing(names: Sequence[str]) -> Iterator[str]:
 def _prepare(drill: Drill, options: Options, argv: Sequence[str]) -> int:
     """Provide the drill's lab, and start again in its environment: the harness reads that when it is imported."""
     # The variables of the calling make are in the environment, and must not override the drill's.
-    environment = {**drill.environment(os.environ), "MAKEFLAGS": ""}
+    environment = {**drill.environment(os.environ, options.cases), "MAKEFLAGS": ""}
     make = ["make", "--no-print-directory", drill.prerequisite(options.cases)]
     again = [sys.executable, "-m", "drills", *(each for each in argv if each != "--prepare")]
     return subprocess.call(make, cwd=CHECKOUT, env=environment) or os.execve(sys.executable, again, environment)

@@ -18,6 +18,7 @@ from drills.core.drill import CLUSTER, FIVE_SERVERS, HOSTS, MAIN, MANAGER, NOTHI
 from drills.disaster import run as disaster
 from drills.distance import mutants as distance_mutants
 from drills.distance import run as distance
+from drills.gray import run as gray
 from drills.group import month
 from drills.group import run as group
 from drills.large import MEGABYTES
@@ -106,6 +107,16 @@ def _failover() -> Iterator[Drill]:
             cases,
             overload.mutants_of(name),
         )
+    yield Drill(
+        gray.NAME,
+        gray.DESCRIPTION,
+        FAILOVER,
+        lambda o: gray.run(o.cases, o.mutant),
+        gray.CHOICES,
+        gray.MUTANTS,
+        extra_cases=gray.LAYOUTS,
+        haproxy=True,
+    )
     yield Drill(
         power.NAME,
         power.DESCRIPTION,

@@ -29,6 +29,14 @@ def acknowledging(cluster: Cluster, acknowledgement: str) -> Cluster:
     return Cluster(dataclasses.replace(cluster.access, acknowledgement=acknowledgement), cluster.hosts)
 
 
+def layout_of(hosts: Hosts) -> str:
+    """Return the deployed layout; empty if no witness runs."""
+    for layout, host in ((HOST, WITNESS_HOST), (SIDECAR, hosts.names[0])):
+        if hosts.run(host, "systemctl", "is-active", UNIT, check=False) == "active":
+            return layout
+    return ""
+
+
 @contextmanager
 def deployed(
     cluster: Cluster, layout: str, directory: Path, **variables: object

@@ -37,7 +37,7 @@ def thaw(config: Config, disk: str) -> None:
                 raise LabError(f"cannot thaw the disk {disk}: {error.strerror}; try: fsfreeze -u {path}") from error
 
 
-def thaw_all(config: Config) -> None:
-    """Thaw every disk of the lab. A process that waits for a frozen disk cannot be killed."""
-    for image in sorted((disks.ROOT / config.name).glob("*.img")):
+def thaw_all(config: Config, host: str = "") -> None:
+    """Thaw every disk of the lab, or of one host. A process that waits for a frozen disk cannot be killed."""
+    for image in sorted((disks.ROOT / config.name).glob(f"{host}*.img")):
         thaw(config, image.stem)

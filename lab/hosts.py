@@ -325,7 +325,7 @@ def down(client: DockerClient, config: Config) -> None:
 def destroy(client: DockerClient, config: Config, names: Sequence[str]) -> None:
     """Remove these hosts at once, with their data. ``up`` then creates new ones under their names."""
     for name in names:
-        disk_freeze.thaw(config, name)
+        disk_freeze.thaw_all(config, name)
     with ThreadPoolExecutor(max_workers=len(names)) as pool:
         list(pool.map(_remove, [container(client, config, name) for name in names]))
     for name in names:

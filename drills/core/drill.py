@@ -49,6 +49,7 @@ class Drill:
     :param layout: the main lab, a companion, or a layout of ``lab/layouts.py``.
     :param options: the further fields of ``Options`` that it uses, with their defaults.
     :param extra_cases: the cases that run only if they are named.
+    :param haproxy: its semi-sync cluster needs HAProxy.
     """
 
     name: str
@@ -61,13 +62,16 @@ class Drill:
     layout: str = MAIN
     options: Mapping[str, Any] = field(default_factory=dict)
     extra_cases: Sequence[str] = ()
+    haproxy: bool = False
 
     def prerequisite(self, cases: Sequence[str]) -> str:
         return HOSTS if GROUP_CASE in cases[:1] and self.needs != NOTHING else self.needs
 
-    def environment(self, given: Mapping[str, str]) -> dict[str, str]:
+    def environment(self, given: Mapping[str, str], cases: Sequence[str] = ()) -> dict[str, str]:
         """Return the environment that selects this drill's lab. A routed lab that the caller has chosen is used."""
         chosen = {**_DEFAULTS.get(self.layout, {}), **{name: value for name, value in given.items() if value}}
+        if self.haproxy and GROUP_CASE not in cases:
+            chosen.setdefault("LAB_HAPROXY", "yes")
         is_named_and_routed = "LAB_NAME" in chosen and chosen.get("LAB_ROUTED", "").lower() == "yes"
         if self.layout in layouts.LAYOUTS:
             chosen |= {"LAB_LAYOUT": self.layout, "LAB_COMPANION": config.DISTANCE_COMPANION}

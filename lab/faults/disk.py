@@ -30,7 +30,7 @@ def disk_hung(target: Target) -> None:
 
 
 def heal_disk_hung(target: Target) -> None:
-    disk_freeze.thaw(target.lab.config, target.host)
+    disk_freeze.thaw_all(target.lab.config, target.host)
 
 
 def disk_slow(target: Target) -> None:

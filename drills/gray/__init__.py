@@ -1,0 +1,1 @@
+"""Gray failures: writes stop or crawl although mysqld runs, or something obstructs a failover."""
