@@ -17,8 +17,10 @@ from benchmarks import (
     emergency_failover,
     false_failover,
     full_load,
+    gray_failures,
     group_replication,
     haproxy_outage,
+    idle_cpu,
     innodb_cluster,
     large_database,
     large_transaction,
@@ -53,12 +55,14 @@ class Entry:
 
     ``default_max_runs``: limits the samples of a slow benchmark unless it is requested by name; 0 skips it.
     ``pauses_manager``: the benchmark performs its own failovers, so a deployed manager is paused.
+    ``runs``: the samples without ``--runs``, if they differ from the usual number.
     """
 
     run: Benchmark
     text: str
     default_max_runs: int | None = None
     pauses_manager: bool = False
+    runs: int = 0
 
 
 BENCHMARKS: Mapping[str, Entry] = {
@@ -89,6 +93,16 @@ BENCHMARKS: Mapping[str, Entry] = {
     full_load.NAME: Entry(
         full_load.run, "sustained rate and outages of disk, sidecars and InnoDB Cluster (by name)", 0
     ),
+    **{
+        name: Entry(part, f"{text} (by name)", 0, runs=gray_failures.RUNS)
+        for name, part, text in (
+            (gray_failures.NAME, gray_failures.run, "the next four"),
+            (idle_cpu.NAME, idle_cpu.run, "CPU time of an idle cluster versus release 0.2.0"),
+            (gray_failures.STALLS, gray_failures.stalls, "write outage after each total stall"),
+            (gray_failures.LOST_HOST, gray_failures.lost_host, "a lost host with the lowest failure timeout"),
+            (gray_failures.HEAVY_WORK, gray_failures.heavy_work, "no failover in 30 minutes of load and large jobs"),
+        )
+    },
     power_cut.NAME: Entry(
         power_cut.run, "power cut on all hosts: time from the second mysqld that responds to the first write", 3
     ),
@@ -147,7 +161,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         parser().error("--runs must be at least 1")
     runs = options.runs or (QUICK_RUNS if options.quick else RUNS)
     return session.run_benchmarks(
-        [_bound(BENCHMARKS[name], number, options.quick) for name, number in chosen(options.names, runs).items()]
+        [
+            _bound(BENCHMARKS[name], number if options.runs else BENCHMARKS[name].runs or number, options.quick)
+            for name, number in chosen(options.names, runs).items()
+        ]
     )
 
 

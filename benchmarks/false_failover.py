@@ -30,7 +30,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -262,7 +262,8 @@ def _ended(process: subprocess.Popen[str]) -> dict[str, Any]:
     return found
 
 
-def measure(cluster: Cluster, minutes: float) -> list[Result]:
+def measure(cluster: Cluster, minutes: float, work: Callable[[Writer], None] = lambda _writer: None) -> list[Result]:
+    """Run ``work`` under the load, which lasts for at least ``minutes``."""
     managers = Manager.all_of(cluster).values()
     primary = cluster.primary()
     for manager in managers:
@@ -279,7 +280,8 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         process = stack.enter_context(_second_monitor(cluster))
         began, before = time.time(), len(writer.acknowledged(primary.server_uuid))
         with Watch() as watch:
-            _wait_with_progress(writer, minutes)
+            work(writer)
+            _wait_with_progress(writer, minutes - (time.time() - began) / 60)
         found = _ended(process)
         marked = mark_downs(routing, haproxy.status())
         commits = len(writer.acknowledged(primary.server_uuid)) - before

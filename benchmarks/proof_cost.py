@@ -6,68 +6,27 @@ rate of single-row INSERTs, and then the write outage after kill -9 of the prima
 
 from __future__ import annotations
 
-import contextlib
-import subprocess
-import tempfile
 from collections.abc import Iterator
-from pathlib import Path
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.config import PATH as KEEPER_CONFIG
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import PATH as MANAGER_CONFIG
-
+from benchmarks import baseline
+from benchmarks.baseline import CURRENT
 from benchmarks.clients import Clients
 from benchmarks.figures import HIGHER, Series
 from benchmarks.interleave import alternating
 from benchmarks.manager_failover import KINDS, Outages
 from benchmarks.price_of_safety import QUICK_SECONDS, SECONDS, bench_table
 from benchmarks.result import Result
-from harness import configuration, keeper, manager, released
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.progress import log_progress
 
 NAME = "proof_cost"
-BASELINE, CURRENT = "2834d3e7", "current"
+BASELINE = "2834d3e7"
 FAILOVER_TARGET, RATE_TARGET = 1.05, 0.97
 CLIENTS = 8
 WRITER = {"connections": 1, "fresh_connections": 1, "pause_ms": 30}
 """Few clients during the failover: on shared cores, their reconnects would hide a difference of 5 %."""
-_NEWER_KEYS = dict.fromkeys(("max_failover_lag", "switchover_timeout"))
-_LIBRARY = Path("/usr/lib/lossless-mysql-ha-baseline")
-
-
-def _units(cluster: Cluster) -> dict[str, str]:
-    return {manager.CONTROL_HOST: manager.UNIT, **{member.name: keeper.UNIT for member in cluster.access.members}}
-
-
-def _use(cluster: Cluster, release: str) -> None:
-    """Restart the services with the library of that release."""
-    for host, unit in _units(cluster).items():
-        drop_in = Path(f"/run/systemd/system/{unit.removesuffix('.service')}.service.d/baseline.conf")
-        write = f"mkdir -p {drop_in.parent}; printf '[Service]\\nEnvironment=PYTHONPATH={_LIBRARY}\\n' >{drop_in}"
-        change = write if release == BASELINE else f"rm -f {drop_in}"
-        cluster.hosts.run(host, "sh", "-ec", f"{change}; systemctl daemon-reload; systemctl restart {unit}")
-    cluster.repair()
-
-
-@contextlib.contextmanager
-def _baseline_installed(cluster: Cluster) -> Iterator[None]:
-    with tempfile.TemporaryDirectory() as directory:
-        plugins = (released.export(BASELINE, Path(directory, _LIBRARY.name)) / "plugins").relative_to(directory)
-        archive = subprocess.run(["tar", "-cC", directory, str(plugins)], capture_output=True, check=True).stdout
-    try:
-        for host in _units(cluster):
-            cluster.hosts.container(host).put_archive(str(_LIBRARY.parent), archive)
-        servers = [member.name for member in cluster.access.members]
-        with (
-            configuration.changed(cluster.hosts, servers, KEEPER_CONFIG, _NEWER_KEYS),
-            configuration.changed(cluster.hosts, [manager.CONTROL_HOST], MANAGER_CONFIG, _NEWER_KEYS),
-        ):
-            yield
-    finally:
-        _use(cluster, CURRENT)
-        for host in _units(cluster):
-            cluster.hosts.run(host, "rm", "-rf", str(_LIBRARY))
+_NEWER_KEYS = ("max_failover_lag", "switchover_timeout")
 
 
 def _commit_rate(cluster: Cluster, seconds: float) -> float:
@@ -85,10 +44,10 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     version, kill, running = cluster.primary().version, KINDS[0], ""
     outages = {release: Outages(cluster, runs, [kill], **WRITER) for release in (BASELINE, CURRENT)}
     rates: dict[str, list[float]] = {release: [] for release in outages}
-    with _baseline_installed(cluster), Watch() as watch:
+    with baseline.installed(cluster, BASELINE, _NEWER_KEYS), Watch() as watch:
         for _number, release in alternating(list(outages), runs):
             if release != running:
-                _use(cluster, running := release)
+                baseline.use(cluster, running := release)
             rates[release].append(_commit_rate(cluster, QUICK_SECONDS if quick else SECONDS))
             log_progress(f"{NAME} {release}: {rates[release][-1]:.0f} commits/s")
             outages[release].take(kill)

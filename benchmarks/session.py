@@ -6,14 +6,11 @@ import signal
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-
 from benchmarks.result import Result, table
+from drills.errors import RUN_ERRORS
 from harness.cluster import Cluster
-from harness.errors import HarnessError
 from harness.paths import RESULTS
 from harness.progress import log_progress
-from lab.errors import LabError
 
 Benchmark = Callable[[Cluster], Iterable[Result]]
 
@@ -24,7 +21,7 @@ def run_benchmarks(benchmarks: Sequence[Benchmark]) -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         return _run_all(benchmarks)
-    except (HarnessError, HaError, LabError) as error:
+    except RUN_ERRORS as error:
         log_progress(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
