@@ -163,12 +163,12 @@ def _account_problem(session: Session, user: str, within: float, password_works:
 
 
 def password_check(member: Member, login: Login, *, within: float) -> Callable[[], bool]:
-    """Return a login test against the address that the recipient will use. An unreachable server passes it."""
+    """Return a login test for the clone account on the donor. An unreachable server passes it."""
 
     def check() -> bool:
         account = accounts.Account(login.user, "%", accounts.CLONE)
         try:
-            return accounts.password_works(member.host, member.replication_port, account, login, within=within)
+            return accounts.password_works(member.host, member.port, account, login, within=within)
         except HaError:
             return True
 

@@ -314,7 +314,7 @@ class _Planner:
     def _already_running(self) -> Verdict:
         """Return the verdict for a recipient that is already being cloned."""
         source = self.own.clone.source
-        name = next((m.name for m in self.observation.members if source == f"{m.host}:{m.replication_port}"), "")
+        name = next((m.name for m in self.observation.members if self._is_source(m)), "")
         if name and self.request.donor in ("", name):
             return Running(name)
         return refuse(
@@ -353,7 +353,7 @@ class _Planner:
         """Return whether its source is the primary, by address: the source UUID is unknown until it connects."""
         own = self._member(self.primary_name)
         seen = state.receiver
-        return bool(seen and own and (seen.source_host, seen.source_port) == (own.host, own.replication_port))
+        return bool(seen and own and own.listens_at(seen.source_host, seen.source_port))
 
     def _was_cloned(self, donors: Sequence[ServerState]) -> bool:
         """Return whether its last clone came from one of these donors, and no binlog that it needs is purged."""
@@ -364,7 +364,12 @@ class _Planner:
 
     def _cloned_from(self, name: str) -> bool:
         member = self._member(name)
-        return bool(member and self.own.clone.source == f"{member.host}:{member.replication_port}")
+        return bool(member and self._is_source(member))
+
+    def _is_source(self, member: Member) -> bool:
+        """Return whether the recipient's current or last clone came from this member."""
+        host, _colon, port = self.own.clone.source.rpartition(":")
+        return port.isdigit() and member.listens_at(host, int(port))
 
     def _requested_donor(self) -> list[ServerState]:
         """Return the requested donor; an empty list while a restored backup does not exist yet."""

@@ -69,7 +69,8 @@ def check(migration: Migration, desired: DesiredState, checkpoint: Checkpoint) -
     with migration.pool() as pool:
         for name in observation.states:
             state, session = pool.read(name, within=WITHIN), pool.session(name)
-            link = receivers.Link(pool.member(primary.name), account_of(desired, state), password, desired.ca)
+            user = account_of(desired, state)
+            link = receivers.Link(primary.as_source(pool.member(primary.name), user), user, password, desired.ca)
             if state.witness:
                 try:
                     receivers.repoint_member(pool, state, link, acknowledge=False, base=primary.executed, within=WITHIN)

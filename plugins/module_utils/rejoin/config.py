@@ -8,6 +8,7 @@ from typing import Any, Mapping, Optional
 
 from .. import relay_log_report
 from ..config_file import MEMBER_OPTIONAL, NUMBER, Document, Kind, read_private
+from ..server import reserved_connection
 from ..server.session import CloneLogin, Login
 from ..server.state import Member
 from . import record
@@ -15,7 +16,7 @@ from .rewind import ArchiveSettings
 from .stopped_server import ServerPaths
 from .verdict import PeerTimeouts
 
-PATH = "/etc/lossless-mysql-ha/rejoin.json"
+PATH = reserved_connection.CONFIG_PATH
 GROUP_CONFIG_PATH = "/etc/lossless-mysql-ha/group.json"
 """If this file exists, the server belongs to an InnoDB Cluster, and terms do not apply to it."""
 

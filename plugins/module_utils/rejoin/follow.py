@@ -290,7 +290,8 @@ class RejoinService:
     def _attach(self, state: ServerState, primary: ServerState, *, acknowledge: bool) -> None:
         settings = self._settings
         user = replication_user(settings.prefix, state.server_id)
-        link = receivers.Link(self._peers.member(primary.name), user, settings.password, settings.replication_ca)
+        source = primary.as_source(self._peers.member(primary.name), user)
+        link = receivers.Link(source, user, settings.password, settings.replication_ca)
         receivers.repoint_member(
             self._local, state, link, acknowledge=acknowledge, within=CONNECTED_WITHIN, stall=STALLED_AFTER
         )

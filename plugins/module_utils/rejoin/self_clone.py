@@ -119,7 +119,7 @@ class Cloner:
         if login is None or last.number >= MAX_ATTEMPTS:
             return self._give_up(last, f"the automatic clone failed {last.number} times")
         member, throttle = self.others.member(donor.name), copy.Throttle(self.settings.clone_bandwidth or None)
-        address, source = (member.host, member.replication_port), self.others.session(donor.name)
+        address, source = (member.host, donor.port_for(member, login.user)), self.others.session(donor.name)
         prepared = copy.prepare(
             self.local(), last.server_uuid, source, address, login, throttle=throttle, within=_WITHIN
         )

@@ -137,9 +137,8 @@ def _has_another_source(state: ServerState, term: TermRow) -> bool:
     if receiver is None or not receiver.source_host:
         return not state.witness
     others = (m for m in term.members if m.server_uuid != term.primary_uuid)
-    return any(
-        receiver.source_host == m.host and receiver.source_port in (m.replication_port, m.sidecar_port) for m in others
-    )
+    source = receiver.source_host, receiver.source_port
+    return any(m.listens_at(*source) or source == (m.host, m.sidecar_port) for m in others)
 
 
 def _is_committing(primary: ServerState, record: TermRow) -> bool:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading one server's state, with one batch of six read-only statements.
+"""Reading one server's state, with one batch of seven read-only statements.
 
-The binlog name and filters need a seventh statement: see ``read_log``.
+The binlog name and filters need another statement: see ``read_log``.
 """
 
 from __future__ import annotations
@@ -68,6 +68,7 @@ _CONNECTION = """SELECT SERVICE_STATE AS state, RECEIVED_TRANSACTION_SET AS retr
 KEEPER_VARIABLES = out_of_band_heartbeat.select_variables(
     out_of_band_heartbeat.VARIABLE, receiver_checkpoint.VARIABLE, host_report.VARIABLE
 )
+ADMIN_PORT_USERS = "SELECT USER AS user FROM mysql.global_grants WHERE PRIV = 'SERVICE_CONNECTION_ADMIN'"
 
 
 def read_state(session: Session, *, within: float) -> ServerState:
@@ -79,7 +80,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
     if witness.is_witness(session):
         return witness.read_state(session, within=within)
     started = time.monotonic()
-    rows, channels, connections, terms, beats, published = _read_all(session, Deadline(within))
+    rows, channels, connections, terms, beats, published, admitted = _read_all(session, Deadline(within))
     values = {str(row["name"]): str(row["value"]) for row in rows}
     session.dialect = dialect.probe(session.version, values)
     status = next((row for row in channels if row.get("Channel_Name", "") == ""), None)
@@ -113,6 +114,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
         asked_at=started,
         answered_at=time.monotonic(),
         host_report=host_report.find(texts),
+        admin_port_users=frozenset(str(row["user"]) for row in admitted),
     )
     return receiver_checkpoint.with_published(state, texts)
 
@@ -132,7 +134,7 @@ def read_log(session: Session, *, within: float) -> tuple[str, Mapping[str, str]
 
 
 def _read_all(session: Session, deadline: Deadline) -> list[list[Row]]:
-    """Return the rows of the six statements. A missing schema, or no right to read the last, is not an error."""
+    """Return the rows of the statements. A missing schema, or no right to read the grants, is not an error."""
     names = _IDENTITY + settings.NAMES
     statements: list[Statement] = [
         (_VARIABLES.format(names=", ".join(["%s"] * len(names))), names),
@@ -141,14 +143,24 @@ def _read_all(session: Session, deadline: Deadline) -> list[list[Row]]:
         (schema.SELECT_TERM, ()),
         (schema.SELECT_HEARTBEATS, ()),
         (KEEPER_VARIABLES, ()),
+        (ADMIN_PORT_USERS, ()),
     ]
     try:
         return session.batch(statements, within=deadline.left)
     except StatementFailed as error:
         if len(error.completed) in (3, 4) and error.errno in ER.TABLE_MISSING:
-            return [*error.completed[:3], [], [], []]
-        if len(error.completed) == 5 and error.errno in out_of_band_heartbeat.REFUSED:
-            return [*error.completed, []]
+            return [*error.completed[:3], [], [], [], _read_admin_port_users(session, deadline)]
+        if len(error.completed) >= 5 and error.errno in out_of_band_heartbeat.REFUSED:
+            return [*error.completed, [], []][: len(statements)]
+        raise
+
+
+def _read_admin_port_users(session: Session, deadline: Deadline) -> list[Row]:
+    try:
+        return session.query(ADMIN_PORT_USERS, within=deadline.left)
+    except StatementFailed as error:
+        if error.errno in out_of_band_heartbeat.REFUSED:
+            return []
         raise
 
 

@@ -12,19 +12,20 @@ import dataclasses
 import datetime
 import decimal
 import errno
+import functools
 import socket
 import ssl
 import struct
 import threading
 import time
 import traceback
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..mysql_errors import ER
 from ..version import VERSION
-from . import dialect, session_variables, stall_watch, tls
+from . import dialect, reserved_connection, session_variables, stall_watch, tls
 from .deadline import Deadline, StallTimeout, total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
 
@@ -261,6 +262,32 @@ class Session:
         :raises ConnectFailed: with ``kind``, which is ``not_supported`` for an unsupported server.
         """
         _require_pymysql()
+        attempt = functools.partial(
+            cls._connect_once, name, host, port, login, within, settings, program, sock, context, batches
+        )
+        try:
+            return attempt()
+        except ConnectFailed as error:
+            is_full = login.unix_socket and error.errno == ER.CON_COUNT
+            session = _connect_to_full_server(login.unix_socket, attempt, float(within)) if is_full else None
+            if session is None:
+                raise
+            return session
+
+    @classmethod
+    def _connect_once(
+        cls,
+        name: str,
+        host: str,
+        port: int,
+        login: Login,
+        within: float,
+        settings: Optional[Mapping[str, Any]],
+        program: str,
+        sock: Optional[socket.socket],
+        context: Optional[ssl.SSLContext],
+        batches: bool,
+    ) -> Session:
         arguments: dict[str, Any] = {
             "user": login.user,
             # PyMySQL would encode a str as latin1, but the server hashed the password as UTF-8.
@@ -307,9 +334,16 @@ class Session:
             is_local_root = login.unix_socket and login.user == "root" and not login.password
             if is_local_root and number in (ER.ACCESS_DENIED, ER.ACCESS_DENIED_NO_PASSWORD):
                 local_login = dataclasses.replace(login, user=LOCAL_USER)
-                # If this login fails too, report root's error: that is the one an operator can fix.
-                with suppress(ConnectFailed):
-                    return cls.connect(name, host, port, local_login, within=within, settings=settings, program=program)
+                try:
+                    session = cls._connect_once(
+                        name, host, port, local_login, within, settings, program, None, None, False
+                    )
+                except ConnectFailed as second:
+                    # Otherwise report root's error: that is the one an operator can fix.
+                    if second.errno == ER.CON_COUNT:
+                        raise
+                else:
+                    return session
             # An unsupported server usually fails at login or TLS, after its handshake has revealed its version.
             greeting_version = str(getattr(connection, "server_version", ""))
             problem = dialect.unsupported(greeting_version, "") if greeting_version else None
@@ -583,6 +617,30 @@ class Session:
         connection, self._connection = self._connection, None
         if connection is not None and connection.open:
             connection._force_close()
+
+
+def _connect_to_full_server(unix_socket: str, connect: Callable[[], Session], within: float) -> Optional[Session]:
+    """Connect through the socket with MySQL's reserved connection. Return None if that is not possible."""
+
+    def attempt() -> Optional[Session]:
+        try:
+            return connect()
+        except ConnectFailed as error:
+            if error.errno != ER.CON_COUNT:
+                raise
+            return None
+
+    with reserved_connection.admin_access(unix_socket, within=within) as access:
+        if access is None:
+            return None
+        login = Login(access.user, access.password, ca=access.ca)
+        try:
+            admin = Session.connect("this server", access.host, access.port, login, within=within)
+        except HaError:
+            return None
+        with closing(admin), suppress(StatementFailed):
+            return reserved_connection.take(admin, attempt, within=within)
+    return None
 
 
 def _text(error: Exception) -> str:

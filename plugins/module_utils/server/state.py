@@ -83,6 +83,10 @@ class Member:
     def promotable(self) -> bool:
         return self.acknowledges and not self.promotion_obstacle
 
+    def listens_at(self, host: str, port: int) -> bool:
+        """Return whether this is its address. A replica or a clone may use either of its ports."""
+        return host == self.host and port in (self.replication_port, self.port)
+
     def with_sidecar(self, port: int) -> Member:
         """Return it with a sidecar on this port, if it is a database server that acknowledges."""
         return dataclasses.replace(self, sidecar_port=port) if port and self.acknowledges and not self.witness else self
@@ -347,6 +351,7 @@ class ServerState:
     ``witness`` is set on a witness, which has the state of a read-only replica that has applied all it received.
     ``sidecar``: the state of this database server's sidecar witness, if it has one and the observer reads those.
     ``forgotten``: why it may lack transactions that it acknowledged, as a clause; empty if there is no sign of that.
+    ``admin_port_users``: the users that may log in on its admin port; empty if the observer cannot read the grants.
     """
 
     name: str
@@ -378,6 +383,19 @@ class ServerState:
     forgotten: str = ""
     checkpoint: Optional[ReceiverCheckpoint] = None
     host_report: Optional[HostReport] = None
+    admin_port_users: frozenset[str] = frozenset()
+
+    def port_for(self, member: Member, user: str) -> int:
+        """Return the port through which ``user`` replicates from this server, ``member``, or clones it.
+
+        That is the admin port if the user may use it, because clients cannot fill it.
+        """
+        admitted = user in self.admin_port_users and self.settings.get("admin_port") == str(member.port)
+        return member.port if admitted and not member.witness else member.replication_port
+
+    def as_source(self, member: Member, user: str) -> Member:
+        """Return this server's ``member`` with ``port_for`` as its ``replication_port``."""
+        return dataclasses.replace(member, replication_port=self.port_for(member, user))
 
     @property
     def differs(self) -> bool:

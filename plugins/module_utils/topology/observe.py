@@ -47,6 +47,12 @@ class Members(Pool):
         self._reads_witnesses = witnesses
         self._sidecar_ports: dict[str, int] = {}
         self._sidecars: dict[str, Session] = {}
+        self._last_read: dict[str, ServerState] = {}
+
+    def as_source(self, member: Member, user: str) -> Member:
+        """Return the member with the ``replication_port`` that this user is to use, by the state last read from it."""
+        state = self._last_read.get(member.name)
+        return state.as_source(member, user) if state else member
 
     def sidecar(self, name: str) -> Optional[Session]:
         """Return the connection to a member's sidecar witness; None if it had none when its state was last read.
@@ -124,7 +130,7 @@ class Members(Pool):
             asked_at = time.monotonic()
             try:
                 session = self.session(name)
-                state = read_state(session, within=deadline.left)
+                state = self._last_read[name] = read_state(session, within=deadline.left)
                 if self._reads_logs and not state.witness:
                     state = self._with_log(session, state, started + within - time.monotonic())
                 state = self._with_sidecar(name, state, started + within)

@@ -44,8 +44,9 @@ class RecordedSession(Batches):
             schema.SELECT_TERM: "term",
             schema.SELECT_HEARTBEATS: "heartbeats",
             read.KEEPER_VARIABLES: "words",
+            read.ADMIN_PORT_USERS: "admitted",
         }[sql]
-        answer = self.answers.get(which, []) if which == "words" else self.answers[which]
+        answer = self.answers.get(which, []) if which in ("words", "admitted") else self.answers[which]
         if isinstance(answer, dict):
             raise StatementFailed("sql_error", "no", errno=answer["errno"])
         return list(answer)
@@ -291,10 +292,10 @@ def test_unset_timestamps_are_zero() -> None:
     assert (receiver.last_heartbeat_at, receiver.last_queued_at, receiver.last_queued_committed_at) == (0.0, 0.0, 0.0)
 
 
-def test_reading_changes_nothing_and_takes_six_statements() -> None:
+def test_reading_changes_nothing_and_takes_seven_statements() -> None:
     asked = RecordedSession(load("recorded-8.4.2-replica-failed"))
     read.read_state(asked, within=1.0)  # type: ignore[arg-type]
-    assert len(asked.statements) == 6
+    assert len(asked.statements) == 7
     assert all(re.match(r"\s*(SELECT|SHOW)\b", sql) for sql in asked.statements)
 
 

@@ -86,7 +86,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
     within, start = job.timeouts.statement, job.timeouts.start
     session = server.session(start_within=start)
     uuid = str(session.one("SELECT @@GLOBAL.server_uuid AS uuid", within=within)["uuid"]).lower()
-    address = (job.source.host, job.source.replication_port)
+    address = (job.source.host, job.source.port)
     login = CloneLogin(job.login.user, job.login.password, job.login.ca)
     # The thread count was set at startup; setting it again here would make CLONE start with one thread.
     bandwidth = dataclasses.replace(job.throttle, threads=None)
