@@ -58,7 +58,8 @@ class Stage(UnattendedStage):
     def replicas_cut_off(self) -> Iterator[None]:
         """Drop what each replica's mysqld sends to the first primary. Other processes are unaffected."""
         primary = {m.name: m for m in self.cluster.access.members}[self.first.name]
-        rule = f'meta skuid "mysql" ip daddr {primary.host} tcp dport {primary.replication_port} drop'
+        ports = f"{{ {primary.replication_port}, {primary.port} }}"
+        rule = f'meta skuid "mysql" ip daddr {primary.host} tcp dport {ports} drop'
         script = f"add table {_TABLE}; add chain {_TABLE} out {{ type filter hook output priority 0; }}; "
         try:
             for name in self.databases:
