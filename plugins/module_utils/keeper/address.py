@@ -315,6 +315,7 @@ def _remove(interface: str, assigned: Assigned) -> None:
     try:
         run_ip(remove_command(interface, assigned))
     except HaError as error:
-        # Its lifetime may have expired between the check and the removal.
-        if error.code != "ip_failed" or "Cannot assign requested address" not in error.message:
+        # Its lifetime may have expired between the check and the removal. The error's text depends on the kernel.
+        remaining = ((each.address, each.prefix) for link in links(interface) for each in link.addresses)
+        if error.code != "ip_failed" or (assigned.address, assigned.prefix) in remaining:
             raise

@@ -19,6 +19,7 @@ from ..server.keeper_report import Problem
 from ..server.session import Row, Session
 from ..server.state import ON, WITNESS, Contact, Member, ReceiverCheckpoint
 from .checkpoint_plan import INTERVAL, PrimarySample, Tracker
+from .disk_writer import DiskWriter
 from .heartbeat import Clock, LocalState, Open, Worker
 from .missed_failover import read_term
 from .replica import QUERY_TIMEOUT
@@ -80,11 +81,12 @@ def end_watch(directory: str, run: Callable[[Sequence[str]], Optional[str]] = sy
     try:
         store(dataclasses.replace(stored, contact=Contact()), directory)
     except OSError as error:
-        raise HaError("checkpoint_unwritable", _unwritable(directory, error), next_step="Check that disk.") from error
+        message = _unwritable(directory, str(error.strerror or error))
+        raise HaError("checkpoint_unwritable", message, next_step="Check that disk.") from error
 
 
-def _unwritable(directory: str, error: OSError) -> str:
-    return f"cannot write the receiver checkpoint in {directory}: {error.strerror or error}"
+def _unwritable(directory: str, cause: str) -> str:
+    return f"cannot write the receiver checkpoint in {directory}: {cause}"
 
 
 def identify_boot(runtime_directory: str) -> str:
@@ -117,13 +119,23 @@ class CheckpointWriter(Worker):
         self._log = log
         self._boot = boot
         self._directory = directory
-        self._stored = load(directory)
-        self._tracker = Tracker(self._stored)
+        self._disk = DiskWriter("checkpoint-file", clock)
+        self._stored: Optional[ReceiverCheckpoint] = None
+        self._tracker = Tracker(None)
         self._server_start: tuple[Optional[Session], int] = (None, 0)
         self._forgotten, self._forgotten_at = "", 0.0
-        self.problems: Sequence[Problem] = ()
+        self._losses: Sequence[Problem] = ()
+
+    @property
+    def problems(self) -> Sequence[Problem]:
+        cause = self._disk.error()
+        text = f"{_unwritable(self._directory, cause)}; after a restart, this server may not count in a failover"
+        return [Problem("checkpoint_unwritable", text, blocks_writes=False), *self._losses] if cause else self._losses
 
     def run(self) -> None:
+        # Read here, so that the keeper starts even if that disk hangs.
+        self._stored = load(self._directory)
+        self._tracker = Tracker(self._stored)
         pause = 0.0
         while not self._local_state.wait_for_stop(pause):
             began, interval = self._clock(), SOON
@@ -145,7 +157,9 @@ class CheckpointWriter(Worker):
         checkpoint = self._tracker.record(sample, report, is_primary=named_primary and not row["read_only"])
         text = receiver_checkpoint.serialize(checkpoint)
         session.execute(receiver_checkpoint.PUBLISH_SQL, (text,), within=QUERY_TIMEOUT)
-        self.problems = (*self._store(checkpoint, report is not None), *self._follow_up(session, checkpoint))
+        self._disk.submit(lambda: self._store(checkpoint, report))
+        self._disk.wait(SOON)
+        self._losses = self._follow_up(session, checkpoint)
         just_marked = checkpoint.forgotten and self._clock() - self._forgotten_at < REPORT_AFTER
         return SOON if just_marked or (row["receiver"] and not checkpoint.retrieved) else INTERVAL
 
@@ -168,17 +182,13 @@ class CheckpointWriter(Worker):
             ),
         )
 
-    def _store(self, checkpoint: ReceiverCheckpoint, has_report: bool) -> list[Problem]:
-        try:
-            if checkpoint != self._stored:
-                store(checkpoint, self._directory)
-                self._stored = checkpoint
-            if has_report:
-                relay_log_report.remove(self._directory)
-        except OSError as error:
-            text = f"{_unwritable(self._directory, error)}; after a restart, this server may not count in a failover"
-            return [Problem("checkpoint_unwritable", text, blocks_writes=False)]
-        return []
+    def _store(self, checkpoint: ReceiverCheckpoint, report: Optional[relay_log_report.RelayLogReport]) -> None:
+        if checkpoint != self._stored:
+            store(checkpoint, self._directory)
+            self._stored = checkpoint
+        # mysqld may have started again while the disk hung. This checkpoint says nothing about that start's report.
+        if report is not None and report == relay_log_report.read(self._directory):
+            relay_log_report.remove(self._directory)
 
     def _follow_up(self, session: Session, checkpoint: ReceiverCheckpoint) -> list[Problem]:
         """Log a loss and its end, ask the primary for the bound, and report a loss that lasts."""

@@ -45,6 +45,7 @@ class Config:
     health_port: int = 0
     hook: Optional[Hook] = None
     max_failover_lag: float = DEFAULT_LIMIT
+    mysql_port: int = 3306
 
     @property
     def login(self) -> Login:
@@ -151,6 +152,7 @@ def parse(text: str, path: str = PATH) -> Config:
         restart_unit=values["restart_unit"],
         spared=SparedAccounts(frozenset({values["user"], *values["spared_users"]}), values["replication_user_prefix"]),
         write_port=WritePort(values["write_port"], values["mysql_port"]) if values["write_port"] else None,
+        mysql_port=values["mysql_port"],
         health_address=values["health_address"],
         health_port=values["health_port"],
         hook=_hook(document, values, addresses),

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """The two threads that use the local server, so that no other thread ever waits for it.
 
-``Observer`` polls the server's role once per tick. ``HeartbeatWriter`` commits the heartbeat row while the loop
+``Observer`` watches the server's role. ``HeartbeatWriter`` commits the heartbeat row while the loop
 requests it; that commit may block forever. Both store their results in ``LocalState`` for the loop.
 """
 
@@ -11,12 +11,15 @@ import abc
 import collections
 import dataclasses
 import threading
+import time
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
+from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..server import schema
 from ..server.dialect import SUPER_READ_ONLY
+from ..server.executed import read_executed
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import REFUSED
 from .lease import Beat, LocalStatus
@@ -26,12 +29,14 @@ Open = Callable[[], Session]
 
 _SEEN = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
     @@GLOBAL.read_only AS read_only, {SUPER_READ_ONLY} AS super_read_only, @@GLOBAL.offline_mode AS offline,
-    t.revision, t.term, LOWER(t.primary_uuid) AS primary_uuid, t.k,
-    (SELECT h.sequence FROM {schema.SCHEMA}.heartbeat h WHERE h.server_uuid = @@GLOBAL.server_uuid) AS sequence
+    t.revision, t.term, LOWER(t.primary_uuid) AS primary_uuid, t.k
     FROM (SELECT 1) one LEFT JOIN
     (SELECT revision, term, primary_uuid, k FROM {schema.SCHEMA}.term ORDER BY revision DESC LIMIT 1) t ON TRUE"""
 _SEEN_WITHOUT_SCHEMA = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
     @@GLOBAL.read_only AS read_only, {SUPER_READ_ONLY} AS super_read_only, @@GLOBAL.offline_mode AS offline"""
+# Membership records are append-only, so this number changes whenever the result of ``_SEEN`` does.
+_ROLE_DIGEST = f"""SELECT MAX(revision) << 3 | @@read_only << 2 | @@super_read_only << 1 | @@offline_mode AS digest
+    FROM {schema.SCHEMA}.term"""
 _OWN_BEAT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, source_active, wait_count
     FROM {schema.SCHEMA}.heartbeat WHERE server_uuid = @@GLOBAL.server_uuid"""
 
@@ -43,7 +48,11 @@ After a timeout, the previous heartbeat may still hang in the server and hold th
 global read lock would outlive its connection, and one more every half minute would eventually use up all connections.
 """
 
+OBSERVER_SETTINGS = {**SETTINGS, "long_query_time": 10}
+"""Keeps a replica's waits for its promotion out of the slow query log."""
+
 _WARM_EVERY = 5.0
+_LAST_GTID_NUMBER = 2**63 - 2
 _TIMED_COMMITS = 20
 
 
@@ -118,7 +127,8 @@ class LocalState(SharedState):
 
     def put_error(self, thread_name: str, text: str) -> None:
         with self._condition:
-            self._trouble[thread_name] = text
+            if thread_name != "heartbeat" or self._order is not None:
+                self._trouble[thread_name] = text
 
     def read(self) -> tuple[Optional[LocalStatus], Optional[Beat], str, tuple[str, ...]]:
         """Return the last observation, the last heartbeat, why the server is down, and any other errors."""
@@ -130,6 +140,7 @@ class LocalState(SharedState):
         with self._condition:
             if term != self._order:
                 self._order = term
+                self._trouble.pop("heartbeat", None)
                 self._commit_times.clear()
                 self._condition.notify_all()
 
@@ -151,9 +162,8 @@ class LocalState(SharedState):
 
 
 def _changed(old: LocalStatus, new: LocalStatus) -> bool:
-    """Return whether anything that the loop acts on has changed, ignoring the time and the sequence number."""
-    ignored: dict[str, Any] = {"asked_at": 0.0, "sequence": 0}
-    return dataclasses.replace(old, **ignored) != dataclasses.replace(new, **ignored)
+    """Return whether anything that the loop acts on has changed, ignoring the time."""
+    return {**vars(old), "asked_at": new.asked_at} != vars(new)
 
 
 def opener(
@@ -181,7 +191,9 @@ class Worker(threading.Thread, abc.ABC):
 
 
 class Observer(Worker):
-    """Polls the local server once per tick.
+    """Polls the local server once per tick, or every ``replica_interval`` if it is a read-only replica.
+
+    A replica holds nothing that it would have to release. Between its polls, the server reports its promotion at once.
 
     ``on_role`` learns whether it is writable: before clients are let in, and after they are shut out.
     """
@@ -193,20 +205,23 @@ class Observer(Worker):
         clock: Clock,
         *,
         tick: float,
+        replica_interval: float,
         deadline: float,
         on_role: Callable[[Session, bool], None] = lambda _session, _writable: None,
     ) -> None:
         super().__init__("observer", open_session, clock)
         self.local_state = local_state
         self._on_role = on_role
-        self._tick = tick
+        self._tick, self._replica_interval = tick, replica_interval
+        self._last: Optional[tuple[Session, LocalStatus]] = None
+        self._next_own_gtid = ""
         self._deadline = deadline
 
     def run(self) -> None:
         while not self.local_state.stopped:
             started = self._clock()
-            again = self.ask()
-            self.local_state.wait_for_stop(0.0 if again else started + self._tick - self._clock())
+            if not self.ask():
+                time.sleep(max(started + self._tick - self._clock(), 0.0))
 
     def ask(self) -> bool:
         """Poll once and store the result. Return whether to poll again immediately.
@@ -216,12 +231,14 @@ class Observer(Worker):
         asked_at = self._clock()
         try:
             session = self.session()
-            seen = read_local_status(session, asked_at, within=self._deadline)
+            seen = self._read(session, asked_at)
             if seen.writable:
                 self._on_role(session, True)
             self.local_state.put_seen(seen)
             if not seen.writable:
                 self._on_role(session, False)
+            if seen.super_read_only and seen.primary_uuid not in ("", seen.server_uuid):
+                return self._await_promotion(session, seen)
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
                 self.local_state.put_gone(error.message)
@@ -233,6 +250,38 @@ class Observer(Worker):
         except HaError as error:
             self.local_state.put_error("observer", error.message)
         return False
+
+    def _read(self, session: Session, asked_at: float) -> LocalStatus:
+        """Read the role; with a cheaper query if it is that of the last poll."""
+        last, self._last = self._last, None
+        seen = last[1] if last and last[0] is session and last[1].term is not None else None
+        if seen is not None and session.one(_ROLE_DIGEST, within=self._deadline)["digest"] == _role_digest(seen):
+            seen = dataclasses.replace(seen, asked_at=asked_at)
+        else:
+            seen, self._next_own_gtid = read_local_status(session, asked_at, within=self._deadline), ""
+        self._last = session, seen
+        return seen
+
+    def _await_promotion(self, session: Session, seen: LocalStatus) -> bool:
+        """Wait until the server commits a transaction of its own, as a promotion does. Return whether it has."""
+        if not self._next_own_gtid:
+            # The role is read again before the wait, because this set may already include the promotion.
+            own = GtidSet.parse(f"{seen.server_uuid}:1-{_LAST_GTID_NUMBER}")
+            _origin, (first, _last) = next(iter(own - read_executed(session, within=self._deadline)))
+            self._next_own_gtid = f"{seen.server_uuid}:{first}"
+            return False
+        values, within = (self._next_own_gtid, self._replica_interval), self._replica_interval + self._deadline
+        if session.one("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %s) AS timed_out", values, within=within)["timed_out"]:
+            return False
+        self._next_own_gtid = ""
+        return True
+
+
+def _role_digest(seen: LocalStatus) -> int:
+    """Return the value of ``_ROLE_DIGEST`` for a writable or super-read-only server; -1 for any other."""
+    if not (seen.writable or seen.super_read_only):
+        return -1
+    return seen.revision << 3 | (0b110 if seen.super_read_only else 0) | seen.offline
 
 
 def _socket_missing(error: ConnectFailed) -> bool:
@@ -262,7 +311,6 @@ def read_local_status(session: Session, asked_at: float, *, within: float) -> Lo
         revision=int(row.get("revision") or 0),
         primary_uuid=str(row.get("primary_uuid") or ""),
         k=int(row.get("k") or 0),
-        sequence=int(row.get("sequence") or 0),
         offline=bool(row["offline"]),
         super_read_only=bool(row["super_read_only"]),
     )

@@ -19,6 +19,7 @@ from ..server.state import HostReport, Member
 from .heartbeat import Clock, LocalState, Open, Worker
 
 POLL_EVERY = 0.5
+_REPEAT_AFTER = 2.0
 COMPRESSION = "binlog_transaction_compression"
 _SERVES = f"NOT @@GLOBAL.read_only AND NOT @@GLOBAL.offline_mode AND EXISTS ({schema.SELECT_OWN_TERM})"
 _PERSISTED = f"SELECT 1 FROM performance_schema.persisted_variables WHERE VARIABLE_NAME = '{COMPRESSION}'"
@@ -46,6 +47,8 @@ class Housekeeping(Worker):
         self._compression = Override(COMPRESSION, directory)
         self._compression_set_for: Optional[tuple[Session, bool]] = None
         self._beat: object = None
+        self._published: object = None
+        self._repeat_at = 0.0
 
     def differs(self) -> bool:
         return self._audit.report is not None and self._audit.report.differs
@@ -66,8 +69,12 @@ class Housekeeping(Worker):
 
     def _publish(self, report: HostReport) -> None:
         warnings = (*report.warnings, *self._event_problems)
+        # An unchanged report is repeated only to notice a lost connection.
+        if self._published == (report, warnings) and self._clock() < self._repeat_at:
+            return
         text = host_report.serialize(dataclasses.replace(report, warnings=warnings))
         self.session().execute(f"SET @{host_report.VARIABLE} = %s", (text,), within=WITHIN)
+        self._published, self._repeat_at = (report, warnings), self._clock() + _REPEAT_AFTER
 
     def _tick(self, settings: Config) -> None:
         seen, beat, gone, _trouble = self._local_state.read()

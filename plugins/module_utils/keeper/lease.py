@@ -149,7 +149,6 @@ class LocalStatus:
     revision: int = 0
     primary_uuid: str = ""
     k: int = 1
-    sequence: int = 0
     offline: bool = False
     super_read_only: bool = False
 
@@ -331,6 +330,15 @@ def should_poll_replicas(facts: Facts, timing: Timing) -> bool:
         return False
     ours = (beat.server_uuid, beat.term) == (seen.server_uuid, seen.term)
     return ours and facts.now - beat.sent_at > timing.ask_after
+
+
+def stable_until(facts: Facts, timing: Timing) -> float:
+    """Return until when time alone changes neither the claim nor the need to poll the replicas."""
+    code = claim(facts, timing).code
+    if facts.seen is None or code not in ("not_primary", "lease_young"):
+        return facts.now
+    late_at = facts.beat.sent_at + timing.ask_after if facts.beat and code == "lease_young" else math.inf
+    return min(facts.seen.asked_at + timing.lease, late_at)
 
 
 def decide(facts: Facts, address: AddressState, timing: Timing, *, probe_first: bool = True) -> Decision:

@@ -32,8 +32,13 @@ PROBES = 3
 RETRY_AFTER = 0.5
 """Seconds until a failed action is retried. A failed release is retried on every tick."""
 
+LONGEST_REST = 0.5
+"""Seconds for which the loop may sleep while nothing is due. The threads wake it at each change."""
+
 STATUS_EVERY = 1.0
 _KEEP_CONNECTIONS = frozenset({"server_gone", "server_silent", "read_only"})
+
+_LINK, _ASSIGN, _REMOVE = "link", "assign", "remove"
 
 RIVAL_REMEMBERED = 10.0
 """Seconds for which the status reports a conflict after the other host's last announcement."""
@@ -99,7 +104,8 @@ class ManagedVip:
         self.probes_due: list[float] = []
         self.announcements_due: list[float] = []
         self.not_before = -math.inf
-        self.error = ""
+        self.errors: dict[str, str] = {}
+        """By operation. Each ends when that operation succeeds, or is no longer needed."""
 
     def update(self, **changes: Any) -> None:
         self.state = dataclasses.replace(self.state, **changes)
@@ -141,6 +147,8 @@ class Loop:
         self._published_at = -math.inf
         self._status_changed = True
         self._started_at = env.wall()
+        self.idle_until = -math.inf
+        """Until then, a step would do nothing unless the process was woken. The caller may skip those ticks."""
 
     def begin(self) -> None:
         """Remove any VIP left from an earlier run, because no known lease covers it."""
@@ -156,7 +164,9 @@ class Loop:
         facts = self._facts()
         self._local_state.order(lease.heartbeat_term(facts, self._timing))
         self._poll_replicas(facts)
-        return self._next(self._apply())
+        now = self._apply()
+        self.idle_until = self._idle_until(facts)
+        return self._next(now)
 
     def end(self) -> None:
         """Release the VIPs and close the write port."""
@@ -254,12 +264,13 @@ class Loop:
         except HaError as error:
             if watched.state.held:
                 # Listening and announcing are best effort; only the lease decides whether the VIP is held.
-                self._report(watched, error)
+                self._report(watched, _LINK, error)
             else:
                 # A probe that could not be sent proves nothing, so discard it.
-                self._failed(watched, error, now)
+                self._failed(watched, _LINK, error, now)
                 watched.update(probe=None)
             return
+        self._resolved(watched, _LINK)
         if not claims:
             return
         mac = claims[-1]
@@ -285,6 +296,7 @@ class Loop:
             self._release(watched, decision)
         elif decision.action == lease.NOTHING:
             watched.update(probe=None, conflict_since=None)
+            self._resolved(watched, _LINK, _ASSIGN)
             self._env.link(watched.vip).close()
         elif facts.now < watched.not_before:
             return
@@ -303,7 +315,7 @@ class Loop:
             link.probe()
         except HaError as error:
             watched.update(probe=None)
-            self._failed(watched, error, now)
+            self._failed(watched, _LINK, error, now)
             return
         wait = self._timing.probe_wait
         watched.probes_due = [now + wait * number / PROBES for number in range(1, PROBES)]
@@ -324,13 +336,13 @@ class Loop:
             watched.update(held=True, renewed_from=evidence_at)
             self._env.kernel.present(watched.vip, lifetime)
         except HaError as error:
-            self._failed(watched, error, facts.now)
+            self._failed(watched, _ASSIGN, error, facts.now)
             if taking:
                 self._release(watched, lease.Decision(lease.RELEASE, error.code, error.message))
             else:
                 watched.update(renewed_from=-math.inf)
             return
-        watched.error = ""
+        self._resolved(watched, _ASSIGN, _REMOVE)
         if taking:
             self._on_acquired(watched, decision)
         # This process may have been stopped between the decision and the call.
@@ -364,8 +376,9 @@ class Loop:
             self._env.kernel.absent(watched.vip)
         except HaError as error:
             # It stays ``held``, so the next tick retries. Its kernel lifetime keeps running out meanwhile.
-            self._failed(watched, error, self._env.clock())
+            self._failed(watched, _REMOVE, error, self._env.clock())
             return
+        self._resolved(watched, _REMOVE)
         watched.update(held=False, probe=None, rival_at=None, rival="", conflict_since=None)
         watched.announcements_due = []
         self._env.link(watched.vip).close()
@@ -380,14 +393,19 @@ class Loop:
         watched.changed_because, watched.changed_text = decision.code, decision.text
         self._status_changed = True
 
-    def _report(self, watched: ManagedVip, error: HaError) -> None:
-        if watched.error != error.message:
+    def _report(self, watched: ManagedVip, operation: str, error: HaError) -> None:
+        if error.message not in watched.errors.values():
             self._env.log(ERROR, f"{watched.vip}: {error}")
             self._status_changed = True
-        watched.error = error.message
+        watched.errors[operation] = error.message
 
-    def _failed(self, watched: ManagedVip, error: HaError, now: float) -> None:
-        self._report(watched, error)
+    def _resolved(self, watched: ManagedVip, *operations: str) -> None:
+        for operation in operations:
+            if watched.errors.pop(operation, ""):
+                self._status_changed = True
+
+    def _failed(self, watched: ManagedVip, operation: str, error: HaError, now: float) -> None:
+        self._report(watched, operation, error)
         watched.not_before = now + RETRY_AFTER
 
     def _log_conflict(self, watched: ManagedVip, decision: lease.Decision) -> None:
@@ -495,13 +513,23 @@ class Loop:
             conflict = state.probe.other_mac
         return {
             "conflict": conflict,
-            "error": watched.error,
+            "error": next(iter(watched.errors.values()), ""),
             "holding": state.held,
             "interface": watched.vip.interface,
             "reason": watched.changed_text,
             "reason_code": watched.changed_because,
             "since": round(watched.since, 3),
         }
+
+    def _idle_until(self, facts: lease.Facts) -> float:
+        """Return when the next decision can differ, or an action is due, given the facts at the start of this step."""
+        leased, port = self._lease_until(facts) is not None, self._routing.write_port
+        settled = all(each.state.held == leased and not each.errors for each in self.watched)
+        if not settled or (port and not port.is_settled(leased)) or self._decision.action != fence_plan.NOTHING:
+            return -math.inf
+        announcements = [at for each in self.watched for at in each.announcements_due[:1]]
+        status_due = self._published_at + STATUS_EVERY
+        return min(lease.stable_until(facts, self._timing), facts.now + LONGEST_REST, status_due, *announcements)
 
     def _next(self, now: float) -> float:
         """Return the time of the next step: the next tick, or earlier for a probe, its end or an announcement."""

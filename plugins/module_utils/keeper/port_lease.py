@@ -51,6 +51,10 @@ class PortLease:
         """Return when the kernel closes the port, on the keeper's clock."""
         return self._state.renewed_from + self._timing.lease
 
+    def is_settled(self, leased: bool) -> bool:
+        """Return whether the port is as the lease requires, with nothing to retry."""
+        return self._prepared and not self._error and self._state.held == leased
+
     def act(self, read_facts: Callable[[], lease.Facts]) -> None:
         """Open, renew or close the port, on the facts of this instant."""
         facts = read_facts()

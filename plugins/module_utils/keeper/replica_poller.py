@@ -141,6 +141,10 @@ class QuorumState(SharedState):
             self._unreachable.pop(answer.name, None)
         self._wake()
 
+    def put_reachable(self, name: str) -> None:
+        with self._condition:
+            self._unreachable.pop(name, None)
+
     def put_unreachable(self, name: str, why: str) -> None:
         with self._condition:
             self._unreachable[name] = why
@@ -264,6 +268,7 @@ class ReplicaPoller(threading.Thread):
                 self.ask(self._session)
             else:
                 self._session.execute("DO 0", within=self._within)
+                self.quorum.put_reachable(self.member.name)
         except HaError as error:
             self.quorum.put_unreachable(self.member.name, error.message)
 

@@ -1,24 +1,33 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Test this host's write port and health endpoint as a client would, and publish the keeper's report."""
+"""Test this host's write port, VIPs and health endpoint as a client would, and publish the keeper's report."""
 
 from __future__ import annotations
 
+import contextlib
 import math
+import socket
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server import keeper_report
 from ..server.keeper_report import Problem
-from ..server.session import ConnectFailed
-from ..server.state import REFUSED, TIMED_OUT, UNREACHABLE
+from ..server.pool import in_parallel
+from ..server.session import Login, Session
+from . import lease
 from .heartbeat import Clock, LocalState, Open, Worker
 
 PUBLISH_EVERY = 1.0
 TEST_EVERY = 10.0
+"""Seconds between two tests on a host that serves no writes. Otherwise, and after a failure, they run each second."""
 FAILURES_TO_REPORT = 3
-"""A test is repeated each second after a failure. One failure may be a restart, or the port being closed on purpose."""
+REPORT_AFTER = 2.0
+"""A test is reported after that many failures, or after two that span so many seconds. One may be a restart."""
+HEARTBEATS_WITHOUT_LEASE = 5
 
+CONNECT_TIMEOUT = 1.0
 TIMEOUT = 2.0
+_COM_QUIT = b"\x01\x00\x00\x00\x01"
+"""Keeps the tests out of the counter ``Aborted_clients``."""
 
 
 def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list[Problem]:
@@ -29,10 +38,13 @@ def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list
             found.append(Problem("vip_failed", f"VIP {address}: {entry['error']}", not entry["holding"]))
         elif entry["reason_code"] == "stranger_stays" and entry["conflict"]:
             found.append(Problem("vip_conflict", f"VIP {address} is in use by {entry['conflict']}"))
+        elif entry["holding"] and address in failed_tests:
+            text = f"VIP {address} is assigned but does not reach mysqld: {failed_tests[address]}"
+            found.append(Problem("vip_failed", f"{text}; check the firewall and mysql_ha_bind_address"))
     port, hook = status["write_port"], status["hook"]
     if port is not None and port["error"]:
         found.append(Problem("write_port_failed", f"write port {port['port']}: {port['error']}", not port["open"]))
-    if port is not None and "write_port" in failed_tests:
+    if port is not None and port["open"] and "write_port" in failed_tests:
         text = f"write port {port['port']} is open but does not reach mysqld: {failed_tests['write_port']}"
         found.append(Problem("write_port_failed", text))
     if "health" in failed_tests:
@@ -47,23 +59,43 @@ def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list
     return found
 
 
-def connect_test(open_session: Open) -> Callable[[], str]:
-    """Return a test that logs in. Any answer of mysqld passes it, a refused login too."""
+def try_to_connect(own_host: str, login: Callable[[], Login], host: str, port: int) -> str:
+    """Return why mysqld does not answer at this address, or "". Any answer passes, a refused login too."""
+    try:
+        with contextlib.closing(_dial(own_host, host, port)) as connection:
+            if not connection.recv(1, socket.MSG_PEEK):
+                return "the connection was closed"
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            # Without a login, mysqld would count a connection error, and block this host in the end.
+            with contextlib.suppress(HaError):
+                session = Session.connect(host, own_host, port, login(), within=CONNECT_TIMEOUT, sock=connection)
+                with contextlib.closing(session.take_socket()) as logged_in, contextlib.suppress(OSError):
+                    logged_in.sendall(_COM_QUIT)
+    except socket.gaierror:
+        return ""  # says nothing about the clients, which may not need that name
+    except OSError as error:
+        return str(error.strerror or error)
+    return ""
 
-    def test() -> str:
-        try:
-            open_session().close()
-        except ConnectFailed as error:
-            return error.message if error.kind in (REFUSED, TIMED_OUT, UNREACHABLE) else ""
-        except HaError:
-            return ""
-        return ""
 
-    return test
+def _dial(own_host: str, host: str, port: int) -> socket.socket:
+    """Connect from the host's own address if possible, because the account may not be valid from a VIP."""
+    try:
+        return socket.create_connection((host, port), CONNECT_TIMEOUT, (own_host, 0))
+    except socket.timeout:
+        raise
+    except OSError:
+        return socket.create_connection((host, port), CONNECT_TIMEOUT)
+
+
+def _is_offered(status: Mapping[str, Any], test: str) -> bool:
+    if test == "write_port":
+        return bool(status["write_port"]["open"])
+    return test == "health" or bool(status["addresses"][test]["holding"])
 
 
 class SelfCheck(Worker):
-    """``tests``: by name (``write_port``, ``health``), each returning why it failed, or "".
+    """``tests``: by name (``write_port``, ``health``, or a VIP), each returning why it failed, or "".
 
     ``commit_margin``: see ``lease.Timing``. ``other_problems`` returns those that other threads have found.
     """
@@ -85,27 +117,37 @@ class SelfCheck(Worker):
         self._other_problems, self._warns = other_problems, warns
         self._due = dict.fromkeys(tests, -math.inf)
         self._failures = dict.fromkeys(tests, 0)
+        self._failing_since: dict[str, float] = {}
+        self._unserved_beats: set[int] = set()
         self._failed: Mapping[str, str] = {}
         self._status: Optional[Mapping[str, Any]] = None
 
     def assess(self, status: Mapping[str, Any]) -> list[Problem]:
         """Take the loop's newest status, and return the problems."""
         self._status = status
+        if status.get("holding") or status.get("standing", lease.NOBODY) == lease.NOBODY:
+            self._unserved_beats = set()
+        elif len(self._unserved_beats) < HEARTBEATS_WITHOUT_LEASE and status["standing"] == lease.CANDIDATE:
+            self._unserved_beats.add(status["heartbeat_sequence"])
         return self._problems(status)
 
     def _problems(self, status: Mapping[str, Any]) -> list[Problem]:
         found, took = problems(status, self._failed), self._local_state.fastest_commit()
+        if len(self._unserved_beats) >= HEARTBEATS_WITHOUT_LEASE:
+            # The heartbeat row advances, so nothing else shows that clients are shut out.
+            found.append(Problem("lease_not_held", f"its keeper admits no clients: {status['reason']}"))
         if took > self._commit_margin:
             text = (
                 f"every commit takes at least {took:.2f} s, and the lease allows {self._commit_margin:.2f} s: one late"
-                " heartbeat disconnects the clients. Raise vip_lease, vip_failover_notice and the manager's silence"
+                " heartbeat disconnects the clients. Raise mysql_ha_failure_timeout, and vip_lease if it is set"
             )
             found.append(Problem("lease_too_short", text, blocks_writes=False))
         return [*found, *self._other_problems()]
 
     def run(self) -> None:
-        while not self._local_state.wait_for_stop(PUBLISH_EVERY):
-            status = self._status
+        began = self._clock()
+        while not self._local_state.wait_for_stop(began + PUBLISH_EVERY - self._clock()):
+            began, status = self._clock(), self._status
             if status is None:
                 continue
             self.run_tests(status)
@@ -117,15 +159,20 @@ class SelfCheck(Worker):
 
     def run_tests(self, status: Mapping[str, Any]) -> None:
         """Run the tests that are due."""
-        failed = dict(self._failed)
-        for name, test in self._tests.items():
-            if name == "write_port" and not status["write_port"]["open"]:
-                error, self._due[name] = "", -math.inf
-            elif self._clock() >= self._due[name]:
-                error = test()
-                self._due[name] = self._clock() + (0.0 if error else TEST_EVERY)
-            else:
-                continue
-            self._failures[name] = self._failures[name] + 1 if error else 0
-            failed[name] = error
-        self._failed = {name: error for name, error in failed.items() if self._failures[name] >= FAILURES_TO_REPORT}
+        began = self._clock()
+        offered = {name: test for name, test in self._tests.items() if _is_offered(status, name)}
+        serves = status.get("standing") == lease.ENTITLED
+        due = {name: test for name, test in offered.items() if serves or began >= self._due[name]}
+        errors, failed = in_parallel(due, within=2 * TIMEOUT), {}
+        for name in self._tests:
+            # Each test has its own timeout. One that is still running waits for a name lookup or a slow login.
+            error = str(errors.get(name) or "")
+            if name in due:
+                self._due[name] = began + (0.0 if error else TEST_EVERY)
+            self._failures[name] = failures = self._failures[name] + 1 if error else 0
+            if failures == 1:
+                self._failing_since[name] = began
+            lasts = failures > 1 and self._clock() - self._failing_since[name] >= REPORT_AFTER
+            if lasts or failures >= FAILURES_TO_REPORT:
+                failed[name] = error
+        self._failed = failed

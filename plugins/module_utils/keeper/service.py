@@ -12,6 +12,7 @@ import os
 import selectors
 import signal
 import socket
+import sys
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
@@ -19,9 +20,10 @@ from .. import relay_log_report
 from ..errors import HaError, combine_errors
 from ..flow_control.override import Override
 from ..flow_control.poller import Poller
+from ..server.keeper_report import Problem
 from ..server.session import Session
 from ..server.state import Member
-from ..service_log import ERROR, INFO, WARNING, log
+from ..service_log import ERROR, INFO, WARNING, log, write_in_background
 from ..service_runner import CHECK_HELP, STOP_SIGNALS, Systemd, argument_parser, exit_code
 from . import (
     address,
@@ -33,6 +35,7 @@ from . import (
     heartbeat,
     loop,
     neighbour,
+    netlink,
     replica_poller,
     resets,
     self_check,
@@ -40,6 +43,7 @@ from . import (
     write_port,
 )
 from .address import Vip
+from .disk_writer import DiskWriter
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
 from .lost_ack import LostAcknowledgement
@@ -60,7 +64,11 @@ class Kernel:
 
     def present(self, vip: Vip, lifetime: int) -> None:
         self._close(vip)
-        address.present(vip, lifetime)
+        try:
+            netlink.assign(vip, lifetime)
+        except OSError:
+            # ``ip`` explains the error.
+            address.present(vip, lifetime)
 
     def absent(self, vip: Vip) -> bool:
         removed = address.absent(vip)
@@ -68,7 +76,10 @@ class Kernel:
         return removed
 
     def has(self, vip: Vip) -> bool:
-        return address.find(vip) is not None
+        try:
+            return netlink.is_assigned(vip)
+        except OSError:
+            return address.find(vip) is not None
 
     def answer(self, reset_socket: resets.ResetSocket) -> None:
         """Reset the segments that arrived for a VIP that is not on this host."""
@@ -182,6 +193,10 @@ class Waker:
 
 def run(settings: config.Config) -> None:
     """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
+    # Nothing that the lease depends on may wait for a disk: not the log, the status file or a late import.
+    write_in_background()
+    status_file = DiskWriter("status-file", clock)
+    sys.dont_write_bytecode = True
     selector = selectors.DefaultSelector()
     alarm = Waker(selector)
     systemd = Systemd(os.environ)
@@ -195,14 +210,16 @@ def run(settings: config.Config) -> None:
         wall=time.time,
         kernel=kernel,
         link=links.__getitem__,
-        publish=lambda values: status.write(settings.status_file, values),
+        publish=lambda values: status_file.submit(lambda: status.write(settings.status_file, values)),
         log=log,
     )
     fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
     quorum = replica_poller.QuorumState(alarm.ring)
     checkpoints = _checkpoint_writer(settings, local_state)
     housekeeping = _housekeeping(settings, local_state)
-    routing = _routing(settings, local_state, checkpoints, housekeeping)
+    routing = _routing(
+        settings, local_state, lambda: [*checkpoints.problems, *_status_problems(settings, status_file)], housekeeping
+    )
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
     alarm.catch_signals()
@@ -212,9 +229,10 @@ def run(settings: config.Config) -> None:
     timing = settings.timing
     observer = heartbeat.Observer(
         local_state,
-        _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
+        _opener(settings, settings.statement_deadline, heartbeat.OBSERVER_SETTINGS),
         clock,
         tick=timing.tick,
+        replica_interval=min(timing.heartbeat_interval, loop.LONGEST_REST),
         on_role=housekeeping.set_compression,
         deadline=settings.statement_deadline,
     )
@@ -240,7 +258,7 @@ def run(settings: config.Config) -> None:
     alive_at = clock()
     try:
         while not alarm.asked_to_stop:
-            until = keeper.step()
+            until = max(keeper.step(), keeper.idle_until)
             now = clock()
             if systemd.watchdog_every and not 0 <= now - alive_at < systemd.watchdog_every:
                 alive_at = now
@@ -259,6 +277,14 @@ def run(settings: config.Config) -> None:
         keeper.end()
         if routing.hook is not None:
             routing.hook.stop()
+        status_file.wait(1.0)
+
+
+def _status_problems(settings: config.Config, writer: DiskWriter) -> list[Problem]:
+    cause = writer.error()
+    text = f"the health checks fail, because the keeper cannot write {settings.status_file}: {cause}"
+    # Like ``self_check.problems``: without a write port no balancer depends on them.
+    return [Problem("health_check_down", text, bool(settings.write_port and settings.health_port))] if cause else []
 
 
 def _describe(settings: config.Config) -> str:
@@ -299,15 +325,16 @@ def _housekeeping(settings: config.Config, local_state: heartbeat.LocalState) ->
 def _routing(
     settings: config.Config,
     local_state: heartbeat.LocalState,
-    checkpoints: checkpoint.CheckpointWriter,
+    other_problems: Callable[[], Sequence[Problem]],
     housekeeping: Housekeeping,
 ) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
+    test = functools.partial(self_check.try_to_connect, settings.host or "127.0.0.1", lambda: settings.peer_login)
     if port is not None:
-        host = settings.host or "127.0.0.1"
-        through_port = heartbeat.opener(str(port), host, port.number, lambda: settings.peer_login, timeout, {})
-        tests["write_port"] = self_check.connect_test(through_port)
+        tests["write_port"] = functools.partial(test, settings.host or "127.0.0.1", port.number)
+    for vip in settings.addresses:
+        tests[str(vip)] = functools.partial(test, str(vip), settings.mysql_port)
     if settings.health_port:
         tests["health"] = functools.partial(
             health_service.probe, settings.health_address, settings.health_port, timeout
@@ -323,7 +350,7 @@ def _routing(
             clock,
             tests,
             settings.timing.commit_margin,
-            lambda: checkpoints.problems,
+            other_problems,
             housekeeping.warns,
         ),
     )

@@ -268,3 +268,21 @@ def link(*cidrs: str) -> address.Link:
 def test_host_keeps_an_address_of_its_own(there: tuple[str, ...], going: str, stays: bool) -> None:
     plain = ipaddress.ip_address(going)
     assert address.stays_reachable(link(*there), Vip(plain, plain.max_prefixlen, "eth0")) is stays
+
+
+@pytest.mark.parametrize("stays", [False, True])
+def test_failed_removal_is_an_error_only_if_the_vip_is_still_there(monkeypatch, stays) -> None:
+    listings = [RECORDED, RECORDED if stays else "[]"]
+
+    def run_ip(arguments):
+        if "del" in arguments:
+            raise HaError("ip_failed", "Error: ipv4: Address not found.")
+        return listings.pop(0)
+
+    monkeypatch.setattr(address, "run_ip", run_ip)
+    monkeypatch.setattr(address, "end_connections", lambda _vip: True)
+    if stays:
+        with pytest.raises(HaError):
+            address.absent(V4)
+    else:
+        assert address.absent(V4)

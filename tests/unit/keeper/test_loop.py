@@ -466,3 +466,36 @@ def test_vip_is_never_held_beyond_the_bound(seed: int, lasts: list[float]) -> No
             host.run(0.02)
             if host.has_it:
                 assert host.now - host.last_proof() <= Timing().bound + 0.02
+
+
+@pytest.mark.parametrize("held", [True, False])
+def test_error_of_a_vip_ends_when_the_host_has_none_and_needs_none(host: Host, held: bool) -> None:
+    host.run(1.0 if held else 0.0)
+    host.broken = "no buffer space"
+    host.run(1.0)
+    host.writable = False
+    host.run(0.1)
+    assert host.status["addresses"][str(VIP)]["error"] == "no buffer space"
+    host.broken = ""
+    host.run(0.1)
+    assert host.status["addresses"][str(VIP)]["error"] == ""
+
+
+def test_heartbeat_error_ends_with_the_demotion(host: Host) -> None:
+    host.run(1.0)
+    host.primary = OTHER
+    for _before_and_after in range(2):
+        host.local_state.put_error("heartbeat", "the server is read-only")
+        host.run(1.1)
+        assert host.status["trouble"] == []
+
+
+def test_skipping_idle_ticks_delays_neither_polling_nor_release(host: Host) -> None:
+    host.run(2.1)
+    host.acknowledges = False
+    assert host.now + 10 * TICK < host.loop.idle_until <= host.beat_at + Timing().ask_after
+    while host.has_it:
+        stepped_at = host.now
+        host.observe()
+        host.now = max(host.loop.step(), host.loop.idle_until)
+    assert stepped_at <= host.beat_at + Timing().bound + 1e-6
