@@ -116,6 +116,7 @@
           lossless.mysql_ha.mysql_failover:
             mode: "{{ drill_plan.mode }}"
             replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+            heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
             accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
             journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
           register: drill_failover

@@ -23,7 +23,7 @@
     replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
     replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
     replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
-    heartbeat_period: "{{ replication_heartbeat_period | default(omit) }}"
+    heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
     members: "{{ query('lossless.mysql_ha.members') }}"
     login_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_user') }}"
     login_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_password') }}"

@@ -6,6 +6,7 @@
     way: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_way') }}"
     given_up: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_given_up') }}"
     replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+    heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
     clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"
   register: rejoin_result
 

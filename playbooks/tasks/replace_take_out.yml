@@ -8,6 +8,7 @@
     reason: replaced by {{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') | join(', ') }}
     replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
     replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+    heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
   check_mode: "{{ true if replace_check else ansible_check_mode }}"
   register: replace_taken_out
   failed_when: replace_taken_out is failed and replace_taken_out.code | default('') != 'member_not_registered'

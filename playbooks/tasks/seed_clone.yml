@@ -17,6 +17,7 @@
     clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"
     replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
     replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+    heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
     replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
   loop: "{{ seed_new }}"
   loop_control:

@@ -9,7 +9,7 @@ name: derived
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.2.0
 short_description: Return a value that a role derives from its variables
-description: Internal to the roles C(server) and C(drill).
+description: Internal to the roles and playbooks of this collection.
 options:
   _terms: {description: The name of the value., type: list, elements: str, required: true}
 """
@@ -22,6 +22,7 @@ RETURN = r"""
 _raw: {description: The value., type: list, elements: raw}
 """
 
+import dataclasses
 import functools
 import re
 from typing import Any
@@ -29,6 +30,7 @@ from typing import Any
 from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
 
+from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
 from ..plugin_utils.protected_settings import is_protected
 from ..plugin_utils.variables import host_value, task_value
@@ -40,7 +42,7 @@ class LookupModule(LookupBase):
     """Each term names a method."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[Any]:
-        self._variables, self._hostvars = variables, variables["hostvars"]
+        self._variables, self._hostvars = variables, variables.get("hostvars", {})
         return [getattr(self, name)() for name in terms]
 
     def _value(self, name: str, host: str = "") -> Any:
@@ -55,6 +57,14 @@ class LookupModule(LookupBase):
     @functools.cached_property
     def _applications(self) -> set[str]:
         return set(self._hosts("application"))
+
+    def detection(self) -> dict[str, Any]:
+        return dataclasses.asdict(derive(self._value("mysql_ha_failure_timeout")))
+
+    def heartbeat_period(self) -> float:
+        """That of the role replication, for every other task that connects a replica."""
+        name = "replication_heartbeat_period"
+        return float(self._value(name) if name in self._variables else self.detection()["heartbeat"])
 
     def protected_settings(self) -> list[str]:
         return [name for name in self._value("server_settings") if is_protected(str(name))]

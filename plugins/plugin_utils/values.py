@@ -160,6 +160,13 @@ def write_stall(value: Any) -> float:
     return found
 
 
+def failure_timeout(value: Any) -> float:
+    found = seconds(value)
+    if not detection.is_valid(found):
+        raise InvalidValue(detection.TIMEOUT_RANGE)
+    return found
+
+
 def milliseconds(value: Any) -> float:
     """Parse a round-trip time, which may have a unit."""
     found = parse_milliseconds(value)

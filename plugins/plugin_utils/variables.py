@@ -121,6 +121,11 @@ def _default_acknowledges(read: Read) -> bool:
     return not value_of("mysql_ha_replication_delay", read)
 
 
+def _default_address_bound(read: Read) -> int:
+    """The kernel removes the VIP of a frozen keeper at most two seconds after the lease."""
+    return round(1000 * (detection.derive(value_of("mysql_ha_failure_timeout", read)).lease + 2))
+
+
 VARIABLES: Mapping[str, Variable] = {
     # inventory groups and members
     "mysql_ha_cluster": Variable(values.text, "mysql"),
@@ -145,6 +150,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
     "mysql_ha_acknowledgement": Variable(values.one_of("disk", "memory", "witness"), "disk"),
     "mysql_ha_max_failover_lag": Variable(values.seconds_or_off, 2.0),
+    "mysql_ha_failure_timeout": Variable(values.failure_timeout, detection.DEFAULT_TIMEOUT),
     "mysql_ha_max_write_stall": Variable(values.write_stall, detection.DEFAULT_WRITE_STALL),
     "mysql_ha_witness_hosts": Variable(values.joined, "mysql_witness"),
     "mysql_ha_witness_port": Variable(values.number(1024, 65535), 3316),
@@ -198,7 +204,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_vip_mode": Variable(values.one_of("layer2", "routed"), "layer2"),
     "mysql_ha_vip_addresses": Variable(values.names(values.virtual_address), []),
     "mysql_ha_vip_interface": Variable(values.text),
-    "mysql_ha_address_bound_ms": Variable(values.number(1), 3500),
+    "mysql_ha_address_bound_ms": Variable(values.number(1), _default_address_bound),
     # manager
     "mysql_ha_manager_hosts": Variable(values.joined, "mysql_manager"),
     "mysql_ha_manager_token": Variable(values.exact, secret=True),
@@ -446,4 +452,25 @@ def validation_errors(role: str, variables: Mapping[str, Any], templar: Any) -> 
             # A role variable that defaults to an invalid collection variable was already reported with it.
             if not any(message in str(error) for message in found):
                 found.append(str(error))
-    return found
+    return found or _timing_contradictions(variables, templar)
+
+
+def _timing_contradictions(variables: Mapping[str, Any], templar: Any) -> list[str]:
+    """Compare explicit durations with ``mysql_ha_failure_timeout``, if that is set."""
+
+    def is_set(name: str) -> bool:
+        return name in variables and not values.not_set(variables[name])
+
+    if not is_set("mysql_ha_failure_timeout"):
+        return []
+    names = ("vip_lease", "vip_failover_notice", "vip_heartbeat_interval", "replication_heartbeat_period")
+    given = {
+        name: task_value(name, variables, templar)
+        for name in (*names, "manager_tick", "mysql_ha_max_write_stall", "manager_cluster_defaults")
+        if is_set(name)
+    }
+    thresholds = given.pop("manager_cluster_defaults", {}).get("thresholds")
+    if isinstance(thresholds, Mapping):
+        # The manager reports values of other types.
+        given.update({name: value for name, value in thresholds.items() if isinstance(value, (int, float))})
+    return detection.contradictions(task_value("mysql_ha_failure_timeout", variables, templar), given)

@@ -52,8 +52,9 @@ SENDING = """SELECT LOWER(v.VARIABLE_VALUE) AS replica FROM performance_schema.t
 class QuorumState(SharedState):
     """State shared between the loop and the polling threads: the loop's requests and the replicas' answers."""
 
-    def __init__(self, wake: Callable[[], None]) -> None:
+    def __init__(self, wake: Callable[[], None], heartbeat_interval: float = 2 * POLL_EVERY) -> None:
         super().__init__(wake)
+        self._poll_every = min(POLL_EVERY, heartbeat_interval / 2)
         self._serving = self._asking = False
         self._row: Optional[TermRow] = None
         self._server_uuid = ""
@@ -100,7 +101,7 @@ class QuorumState(SharedState):
 
         :returns: whether the local server is primary, and whether to query its semi-sync replicas.
         """
-        interval = POLL_EVERY if known[1] else PING_EVERY
+        interval = self._poll_every if known[1] else PING_EVERY
         with self._condition:
             self._condition.wait_for(
                 lambda: self._stopped or (self._serving, self._asking) != known, max(interval - since_last, 0.0)

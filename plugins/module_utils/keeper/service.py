@@ -214,7 +214,7 @@ def run(settings: config.Config) -> None:
         log=log,
     )
     fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
-    quorum = replica_poller.QuorumState(alarm.ring)
+    quorum = replica_poller.QuorumState(alarm.ring, settings.timing.heartbeat_interval)
     checkpoints = _checkpoint_writer(settings, local_state)
     housekeeping = _housekeeping(settings, local_state)
     routing = _routing(
@@ -389,8 +389,8 @@ def _remove_vip(vip: Vip) -> None:
 
 
 def _connect_to_peer(settings: config.Config, member: Member) -> Session:
-    # A slower answer would be too old to renew the lease.
-    within = settings.timing.lease - settings.timing.heartbeat_interval
+    # A slower answer would be too old to renew the lease. A login takes several, and must be retried before long.
+    within = min(max(settings.timing.lease - settings.timing.heartbeat_interval, 1.0), 5.0)
     return Session.connect(
         member.name, member.host, member.port, settings.peer_login, within=within, settings=replica_poller.SETTINGS
     )

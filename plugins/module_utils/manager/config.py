@@ -13,6 +13,7 @@ import re
 import urllib.parse
 from typing import Any, Mapping, Optional
 
+from .. import detection
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
 from ..detection import DEFAULT_WRITE_STALL, SHORTEST_WRITE_STALL
 from ..failover.effects import ReplicationLogin
@@ -170,6 +171,7 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "switchover_timeout": (NUMBER, ClusterConfig.switchover_timeout),
     "max_failover_lag": (NUMBER, ClusterConfig.max_failover_lag),
     "throttle_lag": (NUMBER, ClusterConfig.throttle_lag),
+    "failure_timeout": (NUMBER, detection.DEFAULT_TIMEOUT),
     "max_write_stall": (NUMBER, ClusterConfig.max_write_stall),
     "effect_deadline": (NUMBER, 1.5),
     "wake_after": (NUMBER, WAKE_AFTER),
@@ -242,10 +244,13 @@ def parse(text: str, path: str = PATH) -> Config:
         raise document.invalid(("listen_port",), "listen_port must be between 1 and 65535")
     if top["recoveries_at_once"] < 1:
         raise document.invalid(("recoveries_at_once",), "recoveries_at_once must be at least 1")
+    # All clusters are polled together, as often as the shortest failure timeout needs.
+    polls = detection.derive(min(_failure_timeout(document, *each) for each in enumerate(top["clusters"])))
+    top = {**top, "tick": document.data.get("tick", polls.tick)}
     clusters: list[ClusterConfig] = []
     for number, entry in enumerate(top["clusters"]):
         place = ("clusters", number)
-        cluster = _cluster(document, place, entry, top)
+        cluster = _cluster(document, place, entry, top, polls)
         if cluster.name in [other.name for other in clusters]:
             raise document.invalid((*place, "name"), f"the cluster {cluster.name!r} is listed twice")
         clusters.append(cluster)
@@ -263,8 +268,29 @@ def parse(text: str, path: str = PATH) -> Config:
     )
 
 
-def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, Any]) -> ClusterConfig:
-    values = document.fields(entry, place, _CLUSTER_REQUIRED, _CLUSTER_OPTIONAL)
+def _failure_timeout(document: Document, number: int, entry: Any) -> float:
+    place = ("clusters", number)
+    timeout = float(document.fields(entry, place, _CLUSTER_REQUIRED, _CLUSTER_OPTIONAL)["failure_timeout"])
+    if not detection.is_valid(timeout):
+        raise document.invalid((*place, "failure_timeout"), f"failure_timeout must be {detection.TIMEOUT_RANGE}")
+    return timeout
+
+
+def _with_derived(values: Mapping[str, Any], polls: detection.Detection) -> dict[str, Any]:
+    """Add what ``failure_timeout`` implies to a cluster's keys. Explicit values win."""
+    own = detection.derive(values["failure_timeout"])
+    derived = {
+        "thresholds": {"deadline": polls.deadline, "late": polls.late, "silence": own.silence, "confirm": own.confirm},
+        "replication_cut": {"after": own.cut_after},
+        "replication": {"heartbeat_period": own.heartbeat},
+    }
+    return {**values, **{key: {**defaults, **values[key]} for key, defaults in derived.items()}}
+
+
+def _cluster(
+    document: Document, place: KeyPath, entry: Any, top: Mapping[str, Any], polls: detection.Detection
+) -> ClusterConfig:
+    values = _with_derived(document.fields(entry, place, _CLUSTER_REQUIRED, _CLUSTER_OPTIONAL), polls)
     timing = _timing(document, place, values, top)
     cut = document.fields(values["replication_cut"], (*place, "replication_cut"), {}, _CUT)
     if cut["after"] < timing.stall:

@@ -39,7 +39,7 @@ manager_replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_re
 manager_replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
 
 # --- behaviour ---
-manager_tick: 0.5
+manager_tick: "{{ lookup('lossless.mysql_ha.derived', 'detection').tick }}"
 manager_dry_run: false
 manager_recoveries_at_once: 4
 # Shared with the modules that run on this host, so that either can resume a failover that the other started.

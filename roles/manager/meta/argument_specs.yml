@@ -59,6 +59,7 @@ argument_specs:
       manager_tick:
         description:
           - Seconds between polls of each member.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       manager_dry_run:
         description:

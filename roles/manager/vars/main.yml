@@ -40,6 +40,7 @@ __manager_base:
   user: "{{ manager_user }}"
   password: "{{ manager_password }}"
   ca: "{{ manager_ca_cert }}"
+  failure_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_failure_timeout') }}"
   replication:
     user_prefix: "{{ manager_replication_user_prefix }}"
     password: "{{ manager_replication_password }}"

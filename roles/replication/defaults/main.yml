@@ -22,7 +22,7 @@ replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca')
 replication_clone_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_user') }}"
 replication_clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"
 
-replication_heartbeat_period: 0.5
+replication_heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'detection').heartbeat }}"
 replication_connect_retry: 1
 replication_statement_timeout: 15.0
 replication_receiver_timeout: 10.0

@@ -152,6 +152,7 @@ argument_specs:
       replication_heartbeat_period:
         description:
           - Seconds between the replication heartbeats.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       replication_connect_retry:
         description:
@@ -327,6 +328,7 @@ argument_specs:
       replication_heartbeat_period:
         description:
           - Seconds between the replication heartbeats.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       replication_connect_retry:
         description:

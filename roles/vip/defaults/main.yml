@@ -34,11 +34,11 @@ vip_replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_rep
 
 # --- durations in seconds; they are validated against each other (see the README) ---
 vip_tick: 0.02
-vip_heartbeat_interval: 0.5
-vip_lease: 1.5
+vip_heartbeat_interval: "{{ lookup('lossless.mysql_ha.derived', 'detection').heartbeat }}"
+vip_lease: "{{ lookup('lossless.mysql_ha.derived', 'detection').lease }}"
 vip_probe_wait: 0.03
-vip_failover_notice: 2.0
-vip_watchdog: 5
+vip_failover_notice: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_failure_timeout') | float }}"
+vip_watchdog: "{{ lookup('lossless.mysql_ha.derived', 'detection').watchdog }}"
 
 # --- the host ---
 # The __vip_ variables come from vars/<OS family>.yml, which is loaded after argument validation.

@@ -105,11 +105,13 @@ argument_specs:
       vip_heartbeat_interval:
         description:
           - Seconds between two heartbeats of the primary.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       vip_lease:
         description:
           - Seconds for which an acknowledged heartbeat entitles the host to hold the VIPs, counted from before it was
             sent.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       vip_probe_wait:
         description:
@@ -119,10 +121,12 @@ argument_specs:
         description:
           - The minimum time, in seconds, that a primary must be unreachable before any failover may start. Must
             exceed C(vip_lease + vip_tick).
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       vip_watchdog:
         description:
           - The systemd watchdog timeout of the keeper, in seconds.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: int
       vip_packages:
         description:

@@ -69,6 +69,7 @@ def test_one_cluster_comes_from_the_inventory() -> None:
             "switchover_timeout": 120.0,
             "max_failover_lag": 2.0,
             "max_write_stall": 10.0,
+            "failure_timeout": 2.0,
             "innodb_cluster": False,
             "layout": {
                 "acknowledgements": 1,

@@ -94,6 +94,7 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_write_port": 4407,
     "mysql_ha_health_port": 8009,
     "mysql_ha_max_failover_lag": 3.5,
+    "mysql_ha_failure_timeout": 4.5,
     "mysql_ha_max_write_stall": 20.5,
     "mysql_ha_switchover_timeout": 30.5,
     "mysql_ha_haproxy_hosts": "control1",
