@@ -200,6 +200,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnos
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result, health
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.schema_damage import NEXT_STEP
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.schema_damage_queries import read_findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.withdrawal_queries import read_from_members
 
 SPEC = dict(
@@ -218,6 +220,7 @@ def read_topology(params, check_mode, warn):
         reports = pool.keeper_reports(observation, within=params["deadline"])
         withdrawals = read_from_members(pool, observation, within=params["deadline"])
         versions = service_versions.warnings(pool, observation.database_servers, within=params["deadline"])
+        damage = read_findings(pool, observation, within=params["deadline"])
     finally:
         pool.close()
     diagnosis = diagnose(observation, acknowledgement=params["acknowledgement"])
@@ -233,6 +236,12 @@ def read_topology(params, check_mode, warn):
         found.update(status.as_result(group.read_status(cluster, within=params["deadline"])))
     found["host_warnings"] += versions
     found["summary"] += [f"WARNING: {warning}" for warning in versions]
+    if damage:
+        # The other reasons would only be its symptoms.
+        found["summary"] = [line for line in found["summary"] if not line.startswith("  ! ")]
+        found["summary"][1:1] = [*(f"SCHEMA DAMAGED: {each}." for each in damage), NEXT_STEP]
+        found["reasons"][:0] = damage
+        found["host_warnings"] += damage
     lost = [each for each in withdrawals if not each.given_up]
     found["withdrawn_proofs"] = [each.as_result() for each in lost]
     found["summary"][1:1] = [line for each in lost for line in (f"DATA LOSS: {each.message}.", each.next_step)]

@@ -176,14 +176,18 @@ class StepExecutor:
     def _do_LockOut(self, step: steps.LockOut, session: Session, state: ServerState, situation: Situation) -> None:
         self._require_primary_unchanged(session, state)
         self._require_commit_acknowledged(session, situation)
-        for account in step.accounts:
+        self.lock_out(session, step.accounts)
+
+    def lock_out(self, session: Session, accounts: tuple[str, ...]) -> None:
+        """Lock replication accounts on the primary, and end their dump threads."""
+        for account in accounts:
             self._lock(session, account, "LOCK")
         prefix = self._desired.user_prefix
 
         def ended() -> bool:
             """Kill the dump threads; return whether none was left. One that logged in earlier may start late."""
             rows = session.query(DUMP_THREADS, (prefix, prefix), within=self._options.statement)
-            left = [int(row["id"]) for row in rows if row["user"] in step.accounts]
+            left = [int(row["id"]) for row in rows if row["user"] in accounts]
             for number in left:
                 try:
                     session.execute(f"KILL {number}", within=self._options.statement)

@@ -16,6 +16,8 @@ from ..server.schema import IS_OUTDATED, SCHEMA, TABLES
 from ..server.session import KNOWS_WITNESSES, PROGRAM, Session, StatementFailed
 from ..server.table_list import SYSTEM, read_tables
 from ..server.unfit_tables import UnfitTables
+from ..topology.schema_damage import Traces
+from ..topology.schema_damage_queries import read_traces
 from ..topology.withdrawal_queries import read_withdrawals
 from .situation import ServerFacts
 
@@ -90,6 +92,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         returns=schema.read_rejoin_states(session, within=deadline.left),
         promotions=schema.read_promotions(session, within=deadline.left),
         withdrawals=read_withdrawals(session, within=deadline.left),
+        traces=read_traces(session, within=deadline.left) if tables else Traces(),
         cloning=cloning,
         wiped_by_clone=emptied_by_failed_clone(clone, int(counts["user_tables"])),
         another_password=bool(

@@ -27,7 +27,7 @@ from ..server.state import (
     database_servers,
 )
 from ..server.unfit_tables import check_engines
-from ..topology import diagnose, durability, lineage, reattachment
+from ..topology import diagnose, durability, lineage, reattachment, schema_damage
 from ..topology.unreplicated import LOAD_THE_DUMP
 from ..topology.withdrawal import check_given_up
 from . import witness_plan
@@ -258,6 +258,8 @@ def check_primary(situation: Situation, desired: DesiredState, primary: Optional
     state = situation.state(primary.name)
     if state is None:
         raise AssertionError("the primary was found among the states")
+    if situation.term and state.writable and (damage := schema_damage.of_record(observation, {})):
+        yield make_reason("schema_damaged", damage, schema_damage.NEXT_STEP, primary=primary.name)
     if state.fenced and state.writable:
         yield make_reason(
             "primary_offline",

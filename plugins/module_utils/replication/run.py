@@ -13,7 +13,7 @@ import os
 import socket
 import time
 import uuid
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..refusal import Refusal
@@ -21,13 +21,14 @@ from ..server import accounts, differing_tables, settings
 from ..server.locks import Locks
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import ON, WITNESS, Member, NoAnswer, Observation, ServerState
-from ..topology import durability
+from ..topology import durability, schema_damage
 from ..topology.observe import Members
 from ..topology.primary_watch import yielding
 from . import predict, steps, witness_plan
 from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts, read_outdated_services
 from .plan import Decide, Settled, next_step
+from .schema_repair import SchemaRepair
 from .situation import DesiredState, ServerFacts, Situation, find_primary
 
 REPEATS = 3
@@ -101,34 +102,82 @@ def converge(
     reader = _SituationReader(
         members, login, desired, options, connect_timeout, tables=decide is None, logins=logins, silent=silent
     )
-    decide = decide or next_step
+
+    def lock(situation: Situation) -> _Locked:
+        return _Locked(reader, cluster, situation, login, connect_timeout, logins)
+
     try:
         before = reader.read_situation()
-        differing = {name for name, state in before.observation.states.items() if state.differs}
-        desired = dataclasses.replace(desired, rebuild=desired.rebuild | (desired.expendable & differing))
-        planned, end, predicted = predict.plan(before, desired, decide)
-        if not planned and isinstance(end, Refusal):
-            raise end.as_error()
-        if check_only:
-            # A refusal that arises after some steps would stop the real run at that point.
-            if isinstance(end, Refusal):
-                raise _with_steps(end.as_error(), [_as_dict(step, 0.0) for step in planned])
-            return Report(
-                bool(planned),
-                end.primary,
-                tuple(_as_dict(step, 0.0) for step in planned),
-                before,
-                predicted,
-                desired,
-                (*end.warnings, *_drift_warnings(predicted)),
-            )
-        if isinstance(end, Settled) and not planned:
-            return Report(False, end.primary, (), before, before, desired, (*end.warnings, *_drift_warnings(before)))
-        locked = _Locked(reader, cluster, before, login, connect_timeout, logins)
-        with yielding(before.observation, locked.pool, lambda: reader.pool), locked:
-            return _execute_steps(reader, desired, options, before, locked, decide)
+        repair = SchemaRepair(lambda: reader.pool, desired, options)
+        repairs = () if decide else _repair_schema(repair, reader, before, lock, check_only)
+        if repairs and check_only:
+            primary = schema_damage.acting_primary(before.observation)
+            unknown = "the steps after this repair cannot be predicted"
+            return Report(True, primary.name if primary else "", repairs, before, before, desired, (unknown,))
+        repaired = reader.read_situation() if repairs else before
+        report = _converge(reader, desired, options, repaired, lock, decide or next_step, check_only)
+        changed = report.changed or bool(repairs)
+        return dataclasses.replace(report, changed=changed, steps=(*repairs, *report.steps), before=before)
     finally:
         reader.close()
+
+
+def _repair_schema(
+    repair: SchemaRepair,
+    reader: _SituationReader,
+    situation: Situation,
+    lock: Callable[[Situation], _Locked],
+    check_only: bool,
+) -> tuple[dict[str, Any], ...]:
+    """Repair the damage of a dump or a DROP, if any, and return the steps. Appliers catch up without the lock."""
+    started = time.monotonic()
+    step = repair.plan(situation)
+    if step and not check_only:
+        with lock(situation) as locked:
+            situation = reader.read_situation()
+            if step := repair.plan(situation):
+                repair.write(step, situation, locked.check)
+    done = [_as_dict(step, time.monotonic() - started)] if step else []
+    for each in repair.plan_appliers(situation, step):
+        started = time.monotonic()
+        if not check_only:
+            repair.resume(each, situation)
+        done.append(_as_dict(each, time.monotonic() - started))
+    return tuple(done)
+
+
+def _converge(
+    reader: _SituationReader,
+    desired: DesiredState,
+    options: ExecutionOptions,
+    before: Situation,
+    lock: Callable[[Situation], _Locked],
+    decide: Decide,
+    check_only: bool,
+) -> Report:
+    differing = {name for name, state in before.observation.states.items() if state.differs}
+    desired = dataclasses.replace(desired, rebuild=desired.rebuild | (desired.expendable & differing))
+    planned, end, predicted = predict.plan(before, desired, decide)
+    if not planned and isinstance(end, Refusal):
+        raise end.as_error()
+    if check_only:
+        # A refusal that arises after some steps would stop the real run at that point.
+        if isinstance(end, Refusal):
+            raise _with_steps(end.as_error(), [_as_dict(step, 0.0) for step in planned])
+        return Report(
+            bool(planned),
+            end.primary,
+            tuple(_as_dict(step, 0.0) for step in planned),
+            before,
+            predicted,
+            desired,
+            (*end.warnings, *_drift_warnings(predicted)),
+        )
+    if isinstance(end, Settled) and not planned:
+        return Report(False, end.primary, (), before, before, desired, (*end.warnings, *_drift_warnings(before)))
+    locked = lock(before)
+    with yielding(before.observation, locked.pool, lambda: reader.pool), locked:
+        return _execute_steps(reader, desired, options, before, locked, decide)
 
 
 def _execute_steps(

@@ -11,6 +11,7 @@ from ..server.accounts import replication_user
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..server.unfit_tables import UnfitTables
 from ..topology.diagnose import primary_of_record
+from ..topology.schema_damage import Traces
 from ..topology.withdrawal import Withdrawal
 
 
@@ -96,6 +97,7 @@ class ServerFacts(UnfitTables):
     * ``promotions``: see ``schema.read_promotions``.
     * ``outdated_services``: the connected keepers and managers that know no witnesses.
     * ``withdrawals``: the withdrawn proofs.
+    * ``traces``: those of damage to ``lossless_ha``; read only with the tables.
     """
 
     user_tables: int = 0
@@ -113,6 +115,7 @@ class ServerFacts(UnfitTables):
     promotions: tuple[TermRow, ...] = ()
     outdated_services: tuple[str, ...] = ()
     withdrawals: tuple[Withdrawal, ...] = ()
+    traces: Traces = Traces()
 
 
 @dataclasses.dataclass(frozen=True)

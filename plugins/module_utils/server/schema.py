@@ -11,10 +11,10 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping, Optional, Sequence
 
 from ..mysql_errors import ER
-from .session import Row, Session, StatementFailed, get_dialect
+from .session import Row, Session, Statement, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 
 SCHEMA = "lossless_ha"
@@ -200,16 +200,21 @@ def create(session: Session, *, within: float) -> None:
         session.execute(statement, within=within)
 
 
-def write_term(session: Session, row: TermRow, *, within: float) -> None:
+def insert_term(row: TermRow) -> Statement:
+    values: tuple[Any, ...] = (row.revision, row.term, row.primary_uuid, members_as_json(row), row.k, row.wait_point)
+    return INSERT_TERM, (*values, row.acknowledgement, row.no_tx_base, row.proof, row.run_id, row.reason)
+
+
+def write_term(session: Session, row: TermRow, *, within: float, after: Sequence[Statement] = ()) -> None:
     """Append a membership record and, in the same transaction, the primary's first heartbeat for it.
 
     The commit waits for k acknowledgements like any other, so its return proves that writes progress. If two writers
     use the same revision, the primary key makes the server reject the second.
+
+    :param after: statements that precede it in that transaction.
     """
-    values: tuple[Any, ...] = (row.revision, row.term, row.primary_uuid, members_as_json(row), row.k, row.wait_point)
-    values += (row.acknowledgement, row.no_tx_base, row.proof, row.run_id, row.reason)
     heartbeat = adapt_to_dialect(session, WRITE_HEARTBEAT, within=within)
-    statements = [("START TRANSACTION", ()), (INSERT_TERM, values), (heartbeat, (row.term,)), ("COMMIT", ())]
+    statements = [("START TRANSACTION", ()), *after, insert_term(row), (heartbeat, (row.term,)), ("COMMIT", ())]
     try:
         session.batch(statements, within=within)
     except StatementFailed:

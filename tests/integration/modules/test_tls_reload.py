@@ -89,7 +89,9 @@ def test_killed_handshake_never_breaks_the_next_connection_of_the_reload(fresh, 
 
     with contextlib.closing(connect()) as session:
         for _round in range(100):
-            with socket.create_connection((server.address, 3306), 10) as client:
-                client.recv(1024)
-                client.sendall(SSL_REQUEST)
+            with contextlib.ExitStack() as stack:
+                for port in PORTS * 2:
+                    client = stack.enter_context(socket.create_connection((server.address, port), 10))
+                    client.recv(1024)
+                    client.sendall(SSL_REQUEST)
                 reload_tls(session, connect, within=10)

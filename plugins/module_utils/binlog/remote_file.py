@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Read one binlog file from a running server, which also decrypts it."""
+
+from __future__ import annotations
+
+import io
+import socket
+from typing import Callable, Iterator, Optional
+
+from ..errors import HaError
+from . import events, stream_protocol
+from .events import HEADER_LENGTH, FormatDescription, Kind
+from .files import Content, contents_of
+
+
+def read_events(connection: socket.socket, name: str) -> Iterator[tuple[int, Content]]:
+    """Yield the time and content of each event, including those in compressed transactions.
+
+    :param connection: has logged in and run ``stream_protocol.prepare``.
+    :raises HaError: ``binlog_not_sent``; see ``contents_of``.
+    """
+    form: Optional[FormatDescription] = None
+    try:
+        # For server_id 0, the server ends the stream at the end of its last file.
+        connection.sendall(stream_protocol.dump(name, 4, 0))
+        with connection.makefile("rb", 1 << 16) as stream:
+            while (packet := _read_packet(stream.read))[0] == stream_protocol.OK:
+                header = events.decode_header(packet[1 : 1 + HEADER_LENGTH])
+                if header.kind == Kind.FORMAT_DESCRIPTION:
+                    if form:
+                        return  # the next file
+                    form = events.decode_format_description(packet[1:])
+                if form is None:
+                    continue
+                body = packet[1 + HEADER_LENGTH : len(packet) - form.trailer]
+                if header.kind == Kind.TRANSACTION_PAYLOAD:
+                    payload = events.decode_payload(body)
+                    for each in contents_of(payload, io.BytesIO(body[payload.offset :]).read, form):
+                        yield header.timestamp, each
+                else:
+                    yield header.timestamp, Content(header.kind, body, form)
+        if packet[0] == stream_protocol.ERROR:
+            raise ConnectionError(stream_protocol.failure(packet)[1])
+    except OSError as error:
+        raise HaError(
+            "binlog_not_sent", f"cannot read {name} from the server: {error}", next_step="See the server's error log."
+        ) from error
+
+
+def _read_packet(read: Callable[[int], bytes]) -> bytes:
+    parts, length = [], stream_protocol.LARGEST
+    while length == stream_protocol.LARGEST:
+        head = read(4)
+        length = int.from_bytes(head[:3], "little")
+        parts.append(read(length))
+        if len(head) < 4 or len(parts[-1]) < length:
+            raise ConnectionError("the connection was lost")
+    return b"".join(parts)
