@@ -87,7 +87,8 @@ def link(member: Fields, cluster: Fields) -> tuple[str, str]:
     if source and primary and source not in (primary, cluster.get("primary_uuid")):
         return "astray", f"wrong source {source}"
     if receiver == "ON":
-        return ("stuck", "not receiving") if member.get("stuck") else ("on", "replicating")
+        label = "applier stopped" if member.get("applier_stopped") else "replicating"
+        return ("stuck", "not receiving") if member.get("stuck") else ("on", label)
     if receiver == "CONNECTING":
         return "trying", "connecting"
     if receiver == "OFF":
@@ -142,6 +143,12 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
             " playbook lossless.mysql_ha.site."
         )
     for name, still in stalled_appliers(cluster).items():
+        if found[name].get("applier_stopped"):
+            yield (
+                f"The applier of {name} is stopped. Unless a backup or a consistency check has paused it, run the"
+                " playbook lossless.mysql_ha.site: it starts the applier, or shows its error."
+            )
+            continue
         yield (
             f"{name} is receiving but has applied nothing for {format_duration(still, coarse=True)}: its disk"
             " may be full, or a lock or a long transaction is blocking the applier."
