@@ -110,7 +110,7 @@ def test_dump_of_all_databases_from_an_earlier_primary(scene):
 )
 def test_dropped_or_emptied(scene, statement):
     scene.advance()
-    scene.primary.sql(*statement.split(";"), "FLUSH BINARY LOGS", "INSERT INTO app.t VALUES ()")
+    scene.primary.sql(*statement.split(";"), "SET sql_log_bin = 1", "FLUSH BINARY LOGS", "INSERT INTO app.t VALUES ()")
     scene.catch_up()
     assert "was dropped" in scene.findings()
     scene.repair()
