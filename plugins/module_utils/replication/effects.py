@@ -289,11 +289,13 @@ class StepExecutor:
         if step.registered:
             self._leave_quorum(session, state, situation)
         self._before_restart(step.name)
+        seen, user = situation.state(step.donor), self._options.clone.user
+        port = seen.port_for(situation.observation.member(step.donor), user) if seen else step.donor_port
         clone(
             session,
             step.server_uuid,
             donor,
-            (step.donor_host, step.donor_port),
+            (step.donor_host, port),
             self._options.clone,
             reconnect=lambda: self._pool.session(step.name),
             statement_within=self._options.statement,
@@ -361,7 +363,8 @@ class StepExecutor:
 
     def _link(self, situation: Situation, primary: str, user: str) -> receivers.Link:
         desired, password = self._desired, self._options.replication_password
-        target = situation.observation.member(primary)
+        member, seen = situation.observation.member(primary), situation.state(primary)
+        target = seen.as_source(member, user) if seen else member
         return receivers.Link(target, user, password, desired.ca, desired.connect_retry, desired.heartbeat_period)
 
     def _primary(self, situation: Situation) -> ServerState:

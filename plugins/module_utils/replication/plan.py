@@ -354,6 +354,8 @@ class Planner:
             return f"{self.primary.name} has purged what it needs next"
         if seen.user != account:
             return f"it logs in as {seen.user or '(no user)'}"
+        if self.primary.admin_port_users and seen.source_port != self.primary.port_for(self.own, account):
+            return f"it connects to port {seen.source_port}"
         if not seen.auto_position:
             return "it replicates by binlog file and position"
         if self.situation.facts_of(state.name).another_password:
@@ -375,7 +377,7 @@ class Planner:
         seen = state.receiver
         if seen is None or state.applier is None or not seen.source_host:
             return "it has no source"
-        if (seen.source_host, seen.source_port) != (self.own.host, self.own.replication_port):
+        if not self.own.listens_at(seen.source_host, seen.source_port):
             return f"it replicates from {seen.source_host}:{seen.source_port}"
         if seen.source_uuid and seen.source_uuid != self.primary.server_uuid and (seen.state == ON or state.witness):
             return f"it replicates from another server at that address ({seen.source_uuid})"

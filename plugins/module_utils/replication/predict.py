@@ -195,7 +195,7 @@ def _acknowledging(state: ServerState, on: bool, *, by_sidecar: bool = False) ->
 def _source_uuid(situation: Situation, receiver: Receiver) -> str:
     for member in situation.observation.members:
         seen = situation.observation.states.get(member.name)
-        if seen and (member.host, member.replication_port) == (receiver.source_host, receiver.source_port):
+        if seen and member.listens_at(receiver.source_host, receiver.source_port):
             return seen.server_uuid
     return receiver.source_uuid
 
@@ -207,7 +207,7 @@ def _repointed(situation: Situation, desired: DesiredState, step: steps.Repoint,
         state.receiver or Receiver(ON),
         state=ON,
         source_host=member.host,
-        source_port=member.replication_port,
+        source_port=primary.port_for(member, step.user),
         source_uuid=primary.server_uuid,
         user=step.user,
         auto_position=True,

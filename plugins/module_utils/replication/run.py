@@ -334,7 +334,7 @@ class _SituationReader:
         seen = state.receiver
         if seen is None:
             return False
-        source = [m for m in self.pool.members if (m.host, m.replication_port) == (seen.source_host, seen.source_port)]
+        source = [m for m in self.pool.members if m.listens_at(seen.source_host, seen.source_port)]
         login = Login(seen.user, self._options.replication_password, ca=self._login.ca)
         account = accounts.Account(seen.user, "%", accounts.REPLICATION)
         try:

@@ -296,7 +296,7 @@ class _Seeding:
         """Start the clone, and wait until the recipient reports that it has begun or already finished."""
         name, within = self._request.recipient, self._options.statement
         donor = self._pool.member(verdict.donor)
-        address = (donor.host, donor.replication_port)
+        address = (donor.host, observation.states[donor.name].port_for(donor, self._options.clone.user))
         if facts[name].wiped_by_clone:
             protect_failed_recipient(self._pool.session(name), within=within)
         begun = prepare(

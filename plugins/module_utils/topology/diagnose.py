@@ -162,7 +162,7 @@ def _source_of(server: ServerState, observation: Observation) -> tuple[Optional[
         raise AssertionError("a replica must have a receiver")
     for member in observation.members:
         state = observation.states.get(member.name)
-        address = (member.host, member.replication_port) == (receiver.source_host, receiver.source_port)
+        address = member.listens_at(receiver.source_host, receiver.source_port)
         if address or (state and receiver.source_uuid == state.server_uuid):
             return member.name, state.server_uuid if state else receiver.source_uuid
     return None, ""
