@@ -71,7 +71,9 @@ class SchemaRepair:
         member = pool.member(primary.name)
         login = Login(account_of(self._desired, primary), self._options.replication_password, ca=pool.login.ca)
         for row in reversed(pool.session(primary.name).query("SHOW BINARY LOGS", within=within)):
-            session = Session.connect(member.name, member.host, member.replication_port, login, within=within)
+            session = Session.connect(
+                member.name, member.host, primary.port_for(member, login.user), login, within=within
+            )
             session.execute(stream_protocol.prepare(1.0), (str(uuid.uuid4()),) * 2, within=within)
             with contextlib.closing(session.take_socket()) as connection:
                 connection.settimeout(self._options.stall)
@@ -84,8 +86,9 @@ class SchemaRepair:
         still_locked()
         if state.super_read_only:
             session.execute("SET GLOBAL super_read_only = OFF", within=within)
-        if "heartbeat" in situation.facts_of(step.name).traces.missing_tables:
-            # After a drop without logging, the replicas would reject the new row as a duplicate.
+        lacks_row = state.term and all(each.server_uuid != state.server_uuid for each in state.heartbeats)
+        if lacks_row or "heartbeat" in situation.facts_of(step.name).traces.missing_tables:
+            # After a drop or a load without logging, the replicas would reject the new row as a duplicate.
             session.execute(f"DROP TABLE IF EXISTS {schema.SCHEMA}.heartbeat", within=within)
         schema.create(session, within=within)
         executor = StepExecutor(pool, self._desired, self._options)

@@ -125,6 +125,15 @@ def test_plausible_record_from_a_dump_of_the_same_primary(scene):
     assert [row["proof"] for row in scene.primary.sql(HISTORY)[-2:]] == ["unproven", "proven"]
 
 
+def test_unlogged_load_without_the_primarys_heartbeat_row(scene):
+    scene.dump("--databases lossless_ha --ignore-table=lossless_ha.heartbeat")
+    scene.advance()
+    scene.shell("mysql --init-command='SET sql_log_bin = 0' </tmp/dump.sql")
+    scene.primary.sql("SET sql_log_bin = 0", "TRUNCATE lossless_ha.heartbeat")
+    eventually(lambda: "went back" in scene.findings())
+    scene.repair()
+
+
 def test_rebuilt_table_is_no_damage(scene):
     time.sleep(2)
     scene.primary.sql("OPTIMIZE TABLE lossless_ha.term", "ALTER TABLE lossless_ha.term FORCE, ALGORITHM = COPY")
