@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The terms that a primary's binlog remembers after its tables have lost them. Pure.
+"""The terms that a primary's binlog remembers after its tables have lost them.
 
 The last membership record may be months old and purged, but every heartbeat carries the term and names its primary.
 """
 
 from __future__ import annotations
 
-import dataclasses
 import re
 from typing import Iterable, Iterator, Optional, Union
 
@@ -15,6 +14,7 @@ from ..binlog.events import Kind
 from ..binlog.files import Content
 from ..binlog.rows import Change, Decoder, LoggedStatement
 from ..server.schema import SCHEMA
+from .schema_repair_plan import LoggedTerms
 
 Events = Iterable[tuple[int, Content]]
 
@@ -23,18 +23,6 @@ _DESTRUCTIVE = re.compile(
     rf"\b(DROP|TRUNCATE|RENAME)\b.*(\b(term|heartbeat|rejoin)\b|(DATABASE|SCHEMA)\b.*\b{SCHEMA}\b)",
     re.IGNORECASE | re.DOTALL,
 )
-
-
-@dataclasses.dataclass
-class LoggedTerms:
-    """``primaries``: each term that was found, with its primary's UUID. ``revision``: the highest that was found.
-
-    ``damaged_at``: when a statement last destroyed tables or records; 0 if none did.
-    """
-
-    primaries: set[tuple[int, str]] = dataclasses.field(default_factory=set)
-    revision: int = 0
-    damaged_at: int = 0
 
 
 def search(files: Iterable[Events], changed_at: Optional[float] = None) -> LoggedTerms:

@@ -21,8 +21,7 @@ from ..topology.schema_damage import Traces
 from ..topology.schema_damage_queries import read_dump_transaction
 from . import logged_terms, repoint, schema_repair_plan
 from .effects import ExecutionOptions, StepExecutor
-from .logged_terms import LoggedTerms
-from .schema_repair_plan import RepairSchema, ResumeApplier
+from .schema_repair_plan import LoggedTerms, RepairSchema, ResumeApplier
 from .situation import DesiredState, Situation, account_of
 
 _VERIFY = f"""UPDATE {schema.SCHEMA}.rejoin SET state = '{VERIFIED}', detail = 'a semi-sync replica at the repair'

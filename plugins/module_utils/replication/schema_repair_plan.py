@@ -19,10 +19,21 @@ from ..refusal import Reason, Refusal, make_reason
 from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, WITNESS, Member, ServerState, TermRow
 from ..topology import lineage
 from . import refusals
-from .logged_terms import LoggedTerms
 from .situation import DesiredState, Situation, account_of
 
 NOT_VERIFIED = "it was no semi-sync replica when the membership record was repaired"
+
+
+@dataclasses.dataclass
+class LoggedTerms:
+    """``primaries``: each term in the binlog, with its primary's UUID. ``revision``: the highest that was found.
+
+    ``damaged_at``: when a statement last destroyed tables or records; 0 if none did.
+    """
+
+    primaries: set[tuple[int, str]] = dataclasses.field(default_factory=set)
+    revision: int = 0
+    damaged_at: int = 0
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,12 +15,12 @@ from .schema_damage import Traces, dump_transaction, findings
 
 _TABLES = f"""SELECT TABLE_NAME AS name, UNIX_TIMESTAMP(CREATE_TIME) AS created, UNIX_TIMESTAMP(UPDATE_TIME) AS updated
     FROM information_schema.TABLES WHERE TABLE_SCHEMA = '{SCHEMA}' AND TABLE_NAME IN {TABLES}"""
-DUMP_ERROR = """SELECT MAX(LAST_ERROR_MESSAGE) AS message FROM performance_schema.replication_applier_status_by_worker
+_DUMP_ERROR = """SELECT MAX(LAST_ERROR_MESSAGE) AS message FROM performance_schema.replication_applier_status_by_worker
     WHERE CHANNEL_NAME = '' AND LOCATE('slave_worker_info', LAST_ERROR_MESSAGE)"""
 
 
 def read_dump_transaction(session: Session, *, within: float) -> str:
-    return dump_transaction(str(session.one(DUMP_ERROR, within=within).get("message") or ""))
+    return dump_transaction(str(session.one(_DUMP_ERROR, within=within).get("message") or ""))
 
 
 def read_traces(session: Session, *, within: float) -> Traces:
