@@ -53,6 +53,7 @@ class Config:
     clone_bandwidth: int = 0
     relay_log_index: str = ""
     reports: str = relay_log_report.DIRECTORY
+    heartbeat_period: float = 0.5
 
     @property
     def peers(self) -> tuple[Member, ...]:
@@ -84,6 +85,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "record_directory": (str, record.DIRECTORY),
     "patience": (NUMBER, PeerTimeouts.total),
     "settle": (NUMBER, PeerTimeouts.settle),
+    "heartbeat_period": (NUMBER, Config.heartbeat_period),
     "clone_user": (str, ""),
     "clone_password": (str, ""),
     "clone_bandwidth": (int, 0),
@@ -131,5 +133,6 @@ def parse(text: str, path: str = PATH) -> Config:
         clone=clone if clone.user else None,
         clone_bandwidth=values["clone_bandwidth"],
         relay_log_index=values["relay_log_index"],
+        heartbeat_period=float(values["heartbeat_period"]),
         reports=values["report_directory"],
     )

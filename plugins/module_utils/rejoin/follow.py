@@ -291,7 +291,9 @@ class RejoinService:
         settings = self._settings
         user = replication_user(settings.prefix, state.server_id)
         source = primary.as_source(self._peers.member(primary.name), user)
-        link = receivers.Link(source, user, settings.password, settings.replication_ca)
+        link = receivers.Link(
+            source, user, settings.password, settings.replication_ca, heartbeat_period=settings.heartbeat_period
+        )
         receivers.repoint_member(
             self._local, state, link, acknowledge=acknowledge, within=CONNECTED_WITHIN, stall=STALLED_AFTER
         )
