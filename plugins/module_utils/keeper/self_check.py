@@ -3,31 +3,27 @@
 
 from __future__ import annotations
 
-import contextlib
 import math
-import socket
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server import keeper_report
 from ..server.keeper_report import Problem
 from ..server.pool import in_parallel
-from ..server.session import Login, Session
 from . import lease
 from .heartbeat import Clock, LocalState, Open, Worker
 
 PUBLISH_EVERY = 1.0
 TEST_EVERY = 10.0
 """Seconds between two tests on a host that serves no writes. Otherwise, and after a failure, they run each second."""
+LOGIN_EVERY = 1.5 * PUBLISH_EVERY
+"""Every second test."""
 FAILURES_TO_REPORT = 3
 REPORT_AFTER = 2.0
 """A test is reported after that many failures, or after two that span so many seconds. One may be a restart."""
 HEARTBEATS_WITHOUT_LEASE = 5
 
-CONNECT_TIMEOUT = 1.0
 TIMEOUT = 2.0
-_COM_QUIT = b"\x01\x00\x00\x00\x01"
-"""Keeps the tests out of the counter ``Aborted_clients``."""
 
 
 def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list[Problem]:
@@ -57,35 +53,6 @@ def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list
         # A repetition that fails leaves the route that an earlier run has set.
         found.append(Problem("vip_hook_failed", f"vip_hook fails: {hook['error']}", not hook["applied"]))
     return found
-
-
-def try_to_connect(own_host: str, login: Callable[[], Login], host: str, port: int) -> str:
-    """Return why mysqld does not answer at this address, or "". Any answer passes, a refused login too."""
-    try:
-        with contextlib.closing(_dial(own_host, host, port)) as connection:
-            if not connection.recv(1, socket.MSG_PEEK):
-                return "the connection was closed"
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            # Without a login, mysqld would count a connection error, and block this host in the end.
-            with contextlib.suppress(HaError):
-                session = Session.connect(host, own_host, port, login(), within=CONNECT_TIMEOUT, sock=connection)
-                with contextlib.closing(session.take_socket()) as logged_in, contextlib.suppress(OSError):
-                    logged_in.sendall(_COM_QUIT)
-    except socket.gaierror:
-        return ""  # says nothing about the clients, which may not need that name
-    except OSError as error:
-        return str(error.strerror or error)
-    return ""
-
-
-def _dial(own_host: str, host: str, port: int) -> socket.socket:
-    """Connect from the host's own address if possible, because the account may not be valid from a VIP."""
-    try:
-        return socket.create_connection((host, port), CONNECT_TIMEOUT, (own_host, 0))
-    except socket.timeout:
-        raise
-    except OSError:
-        return socket.create_connection((host, port), CONNECT_TIMEOUT)
 
 
 def _is_offered(status: Mapping[str, Any], test: str) -> bool:

@@ -43,6 +43,7 @@ from . import (
     write_port,
 )
 from .address import Vip
+from .client_path import ConnectTest
 from .disk_writer import DiskWriter
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
@@ -330,11 +331,13 @@ def _routing(
 ) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
-    test = functools.partial(self_check.try_to_connect, settings.host or "127.0.0.1", lambda: settings.peer_login)
-    if port is not None:
-        tests["write_port"] = functools.partial(test, settings.host or "127.0.0.1", port.number)
-    for vip in settings.addresses:
-        tests[str(vip)] = functools.partial(test, str(vip), settings.mysql_port)
+    host = settings.host or "127.0.0.1"
+    paths = {"write_port": (host, port.number)} if port else {}
+    paths.update({str(vip): (str(vip), settings.mysql_port) for vip in settings.addresses})
+    for name, target in paths.items():
+        # One path is enough to notice soon that mysqld accepts no connections.
+        login_every = self_check.TEST_EVERY if tests else self_check.LOGIN_EVERY
+        tests[name] = ConnectTest(host, lambda: settings.peer_login, clock, target, login_every)
     if settings.health_port:
         tests["health"] = functools.partial(
             health_service.probe, settings.health_address, settings.health_port, timeout

@@ -3,7 +3,7 @@
 
 import socket
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import self_check
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import client_path, self_check
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
 
 VIP = "10.0.0.100"
@@ -19,7 +19,7 @@ def test_vip_that_drops_packets_is_reported_after_two_timeouts_and_only_while_he
     now, results, seen = [0.0], ["", "timed out", "timed out"], []
 
     def connect():
-        now[0] += self_check.CONNECT_TIMEOUT
+        now[0] += client_path.TIMEOUT
         return results.pop(0)
 
     check = self_check.SelfCheck(LocalState(bool), None, lambda: now[0], {VIP: connect})
@@ -39,6 +39,7 @@ def test_primary_whose_heartbeats_earn_no_lease_is_reported():
 
 
 def test_port_that_accepts_but_never_greets_fails(monkeypatch):
-    monkeypatch.setattr(self_check, "CONNECT_TIMEOUT", 0.05)
+    monkeypatch.setattr(client_path, "TIMEOUT", 0.05)
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        assert self_check.try_to_connect("127.0.0.1", None, *silent.getsockname()) == "timed out"
+        test = client_path.ConnectTest("127.0.0.1", None, float, silent.getsockname(), 10.0)
+        assert [test(), test()] == ["timed out"] * 2
