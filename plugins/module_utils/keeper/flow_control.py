@@ -13,6 +13,7 @@ from ..flow_control.override import Override
 from ..flow_control.plan import Throttle, next_throttle
 from ..flow_control.poller import WITHIN, Poller
 from ..server.locks import CATCH_UP_PREFIX, CAUGHT_UP
+from ..server.signals import is_requested
 from ..server.state import REPLICA, Member, TermRow
 from .heartbeat import Clock, LocalState, Open, Worker
 from .lease import Facts, Timing, evidence
@@ -111,8 +112,7 @@ class FlowControl(Worker):
         return next_throttle(self._throttle, backlogs, limit, ceiling, [m.name for m in rejoining])
 
     def _is_requested(self, request: str) -> bool:
-        lock = CATCH_UP_PREFIX + request
-        return bool(self.session().one("SELECT IS_USED_LOCK(%s) AS holder", (lock,), within=WITHIN)["holder"])
+        return is_requested(self.session(), CATCH_UP_PREFIX + request, within=WITHIN)
 
     def _apply(self, delay: float) -> None:
         directory, microseconds = self._settings.directory, round(delay * 1e6)

@@ -11,13 +11,13 @@ import dataclasses
 import json
 from typing import Mapping, Optional, Sequence
 
-from . import out_of_band_heartbeat
+from . import out_of_band_heartbeat, signals
 from .session import Session
 
 VARIABLE = "lossless_ha_keeper_report"
 
 OK_LOCK = "lossless_ha.keeper_ok"
-"""A named lock that the keeper holds while it has no problem. Cheap to poll; only a hint to read the report."""
+"""The signal that the keeper raises while it has no problem. Cheap to poll; only a hint to read the report."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,8 +37,7 @@ def publish(session: Session, problems: Sequence[Problem], *, within: float, war
     """Replace the report in this session. ``warns``: the host report has a warning."""
     text = json.dumps([dataclasses.asdict(problem) for problem in problems])
     session.execute(f"SET @{VARIABLE} = %s", (text,), within=within)
-    take = f"IS_USED_LOCK('{OK_LOCK}') <=> CONNECTION_ID() OR GET_LOCK('{OK_LOCK}', 0)"
-    session.execute(f"DO RELEASE_LOCK('{OK_LOCK}')" if problems or warns else f"DO {take}", within=within)
+    signals.set_signal(session, OK_LOCK, not (problems or warns), within=within)
 
 
 def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:

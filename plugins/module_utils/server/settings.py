@@ -152,6 +152,8 @@ IS_WITNESS, HAS_SIDECAR = "@witness", "@sidecar"
 """Keys in ``settings``: the member is a witness, which has no settings; its membership record gives it a sidecar."""
 
 SYNC_RELAY_LOG = Setting("sync_relay_log", "1", "an acknowledgement must survive a power loss of its replica")
+DEFERRED_SYNC = 9973
+"""sync_relay_log while a replica fetches a backlog. An unusual number, so that it is known to stand for 1."""
 
 # In mysqld-auto.cnf these override the option file at the next start: the server would be writable or asynchronous.
 MUST_NOT_PERSIST = (
@@ -208,7 +210,7 @@ def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Dri
     """
     if IS_WITNESS in values:
         return ()
-    syncs = acknowledgement == "disk" and HAS_SIDECAR not in values
+    syncs = acknowledgement == "disk" and HAS_SIDECAR not in values and not _defers_sync(values)
     required = SETTINGS + REQUIRED_DEFAULTS + ((SYNC_RELAY_LOG,) if syncs else ())
     found = []
     for setting in required:
@@ -227,6 +229,17 @@ def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Dri
             spoils = ACKNOWLEDGED if starts_replicating else LATER
             found.append(Drift(f"persisted {name}", "(not persisted)", persisted, why, True, spoils))
     return (*found, *filters(values))
+
+
+def _defers_sync(values: Mapping[str, str]) -> bool:
+    """Return whether the replica is in a failover's backlog fetch, and so has acknowledged nothing unsynced.
+
+    ``DEFERRED_SYNC`` replaces only 1, and only while semi-sync is off. The statement that enables it restores 1.
+    """
+    return values.get(SYNC_RELAY_LOG.name) == str(DEFERRED_SYNC) and any(
+        values.get(f"rpl_semi_sync_{side}_enabled") == values.get(f"rpl_semi_sync_{side}_status") == "OFF"
+        for side in ("replica", "slave")
+    )
 
 
 def promotion_blockers(values: Mapping[str, str]) -> tuple[Drift, ...]:

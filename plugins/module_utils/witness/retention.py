@@ -15,6 +15,7 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import schema
 from ..server.session import PROGRAM, Session
+from ..server.signals import set_signal
 from ..server.state import OFF, ON, WITNESS_FULL
 from ..server.witness import SIDECAR_LOCK
 from ..service_log import WARNING, log
@@ -23,8 +24,6 @@ from .orders import Source
 
 POLL_EVERY = 0.5
 WITHIN = 2.0
-_HOLD_LOCK = f"DO IS_USED_LOCK('{SIDECAR_LOCK}') <=> CONNECTION_ID() OR GET_LOCK('{SIDECAR_LOCK}', 0)"
-_RELEASE_LOCK = f"DO RELEASE_LOCK('{SIDECAR_LOCK}')"
 _EXECUTED = "SELECT LOWER(@@GLOBAL.server_uuid) AS uuid, @@GLOBAL.gtid_executed AS executed"
 
 Address = tuple[str, int]
@@ -65,7 +64,7 @@ class Retention(threading.Thread):
             return
         witness.waits_for = (server[0],)
         acknowledges = progress.state != OFF and progress.semi_sync and progress.error_number != WITNESS_FULL
-        self._session(server).execute(_HOLD_LOCK if acknowledges else _RELEASE_LOCK, within=WITHIN)
+        set_signal(self._session(server), SIDECAR_LOCK, acknowledges, within=WITHIN)
         view = witness.tail.view
         if len(view.files) > 1:
             self._delete(view.received & self._executed(server))
