@@ -51,7 +51,7 @@ class LostAcknowledgement(Worker):
     ) -> None:
         super().__init__("lost-ack", open_session, clock)
         self._local_state, self._quorum, self._timing, self._log = local_state, quorum, timing, log
-        self._last: tuple[Optional[float], WakeUp] = (None, WakeUp())
+        self._last: tuple[Optional[lease.Beat], WakeUp] = (None, WakeUp())
 
     def run(self) -> None:
         state = self._local_state
@@ -80,9 +80,9 @@ class LostAcknowledgement(Worker):
             dump_ages=ages,
             confirmed=confirmation is not None and now - confirmation.at <= self._timing.doubt_after,
         )
-        due = next_wake_up(wait, self._last[1] if self._last[0] == since else WakeUp())
+        due = next_wake_up(wait, self._last[1] if self._last[0] is beat else WakeUp())
         if due is not None and wake_up(session):
-            self._last = since, due
+            self._last = beat, due
             self._log(f"no acknowledgement for {wait.seconds:.1f} s from connected replicas: requested a new one")
 
 
