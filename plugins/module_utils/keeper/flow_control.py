@@ -20,7 +20,9 @@ from .lease import Facts, Timing, evidence
 from .replica_poller import QuorumState
 
 DELAY, GROUP_SIZE = "binlog_group_commit_sync_delay", "binlog_group_commit_sync_no_delay_count"
-POLL_EVERY = 0.25
+POLL_EVERY, IDLE_POLL_EVERY = 0.25, 0.5
+_IDLE_COMMITS = 3
+"""Up to so many commits between two polls may be the heartbeats alone."""
 LONGEST_DELAY = 1.0
 """Seconds: MySQL's maximum. The heartbeat is delayed too, and the replicas then confirm the lease."""
 _LEASE_RESERVE = 0.25
@@ -67,10 +69,11 @@ class FlowControl(Worker):
         self._quorum, self._poller, self._log = quorum, poller, log
         self._throttle = Throttle()
         self._logged_at = -math.inf
+        self._committed, self._idle = 0, False
 
     def run(self) -> None:
         try:
-            while not self._local_state.wait_for_stop(POLL_EVERY):
+            while not self._local_state.wait_for_stop(IDLE_POLL_EVERY if self._idle else POLL_EVERY):
                 self.tick()
         finally:
             self._release()
@@ -99,6 +102,7 @@ class FlowControl(Worker):
         candidates = [each for each in replicas if each in target or (each.promotable and limit)]
         if not candidates or seen is None or (target and self._is_requested(CAUGHT_UP)):
             self._poller.close()
+            self._idle = not replicas
             return Throttle()
         confirmation = self._quorum.confirmation(seen.term, seen.revision)
         renewed_at = evidence(Facts(self._clock(), seen, beat, confirmation=confirmation), timing)
@@ -106,6 +110,12 @@ class FlowControl(Worker):
         ceiling = min(timing.doubt_after, LONGEST_DELAY) if safe else self._throttle.delay / 2
         rejoining = needed_for_failover(row) if row and not target else []
         backlogs = self._poller.poll(self.session(), [*candidates, *rejoining])
+        before, self._committed = (
+            self._committed,
+            max((b.positions[-1].committed for b in backlogs.values()), default=0),
+        )
+        busy = target or self._throttle.delay or any(each.busy for each in backlogs.values())
+        self._idle = not busy and self._committed - before <= _IDLE_COMMITS
         awaited = {m.name: backlogs[m.name] for m in target if m.name in backlogs and not backlogs[m.name].stalled}
         if awaited:
             return next_throttle(self._throttle, awaited, 0.0, ceiling)
