@@ -2,7 +2,7 @@
 """The thread that ends the wait for a lost acknowledgement, as ``lost_ack_plan.py`` decides.
 
 A wake-up changes a spare row of the heartbeat table, with term 0 and the UUID of no server. Unlike an empty transaction
-with an explicit GTID, a row change is certain to be refused by a server that has become read-only since the decision.
+with an explicit GTID, a row change is certain to be refused by a server that was fenced since the decision.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ..server.schema import SCHEMA
 from ..server.session import Session, StatementFailed, get_dialect
 from . import lease
 from .heartbeat import Clock, LocalState, Open, Worker
-from .lost_ack_plan import Wait, WakeUp, next_wake_up
+from .lost_ack_plan import Wait, WakeUp, may_wait, next_wake_up
 from .replica_poller import QuorumState
 
 POLL_EVERY = 0.25
@@ -38,7 +38,7 @@ _WAKE_UP = f"""INSERT INTO {SCHEMA}.heartbeat (server_uuid, term, sequence, writ
 
 
 class LostAcknowledgement(Worker):
-    """Queries the local server only while it is the writable primary and its heartbeat is overdue."""
+    """Queries the local server only while it can commit, and has no recent heartbeat."""
 
     def __init__(
         self,
@@ -54,13 +54,16 @@ class LostAcknowledgement(Worker):
         self._last: tuple[Optional[lease.Beat], WakeUp] = (None, WakeUp())
 
     def run(self) -> None:
-        state = self._local_state
-        while not state.stopped:
-            term, began = state.wait_for_order(60.0), self._clock()
-            while term is not None and not state.wait_for_stop(POLL_EVERY) and state.wait_for_order(0.0) == term:
-                # The observer polls the same server and reports the error.
-                with contextlib.suppress(HaError):
-                    self._check(began)
+        began: Optional[float] = None
+        while not self._local_state.wait_for_stop(self._timing.doubt_after if began is None else POLL_EVERY):
+            seen, _beat, gone, _trouble = self._local_state.read()
+            if gone or not may_wait(seen):
+                began, self._last = None, (None, WakeUp())
+                continue
+            began = began or self._clock()
+            # The observer polls the same server and reports the error.
+            with contextlib.suppress(HaError):
+                self._check(began)
 
     def _check(self, began: float) -> None:
         seen, beat, _gone, _trouble = self._local_state.read()

@@ -12,6 +12,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Mapping, Optional
 
+from .lease import LocalStatus
+
 FIRST_REPEAT = 2.0
 """Seconds of waiting before a wake-up without a reconnect. The pause then doubles, since each blocks a session."""
 
@@ -20,9 +22,9 @@ _AGE_RESOLUTION = 1.0
 
 @dataclasses.dataclass(frozen=True)
 class Wait:
-    """A primary whose heartbeat is overdue.
+    """A server without a recent heartbeat.
 
-    ``seconds``: since the last acknowledged heartbeat was sent, or since heartbeats began. ``is_first``: the latter, so
+    ``seconds``: since the last acknowledged heartbeat was sent, or since ``may_wait``. ``is_first``: the latter, so
     a commit may have waited for longer. ``sessions``: those that wait for an acknowledgement. ``dump_ages``: of the
     binlog dump threads by ID, in whole seconds. ``confirmed``: k replicas report that they receive from this server.
     """
@@ -42,6 +44,11 @@ class WakeUp:
 
     seconds: float = 0.0
     dumps: frozenset[int] = frozenset()
+
+
+def may_wait(seen: Optional[LocalStatus]) -> bool:
+    """Return whether the server can commit. A membership record may wait before it is open to clients or heartbeats."""
+    return seen is not None and seen.term is not None and not (seen.super_read_only or seen.offline)
 
 
 def next_wake_up(wait: Wait, last: WakeUp) -> Optional[WakeUp]:
