@@ -1,6 +1,6 @@
 ---
 # Emergency failover from a primary that has failed or is partitioned. Variables: mysql_ha_primary (default auto),
-# mysql_ha_accept_data_loss (the operator's name), mysql_ha_lower_k.
+# mysql_ha_accept_data_loss (the operator's name), mysql_ha_lower_k, mysql_ha_replace_primary (a live primary's name).
 - name: Load the inventory variables, and check the topology
   hosts: all
   gather_facts: false

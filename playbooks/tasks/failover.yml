@@ -14,6 +14,7 @@
         primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_primary') }}"
         accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
         lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
+        replace_primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replace_primary') if failover_mode == 'emergency' else '' }}"
         city: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_continue_in') }}"
         decided_by: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_decided_by') }}"
         switchover_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout') }}"

@@ -32,6 +32,9 @@ argument_specs:
       mysql_ha_accept_data_loss:
         description: Your name, to proceed although transactions may be lost
         type: str
+      mysql_ha_replace_primary:
+        description: The current primary, to replace it although it is running
+        type: str
       mysql_ha_lower_k:
         description: Whether to lower k when too few semi-sync replicas remain
         type: str

@@ -39,10 +39,18 @@ options:
   mode:
     description:
       - V(planned) for a healthy primary, V(emergency) for one that is down or isolated. Each mode refuses to run in the
-        other's situation.
+        other's situation, except for O(replace_primary).
     type: str
     required: true
     choices: [planned, emergency, continue_alone]
+  replace_primary:
+    description:
+      - The name of the current primary. V(emergency) then replaces it although it is alive, for example because its
+        disk hangs, with the same proof. Its clients are disconnected. V(planned) first ends its old idle transactions.
+      - If another server is the primary by now, nothing is changed.
+    type: str
+    default: ''
+    version_added: 0.3.0
   city:
     description:
       - With O(mode=continue_alone), the city in which writes resume.
@@ -263,6 +271,7 @@ REQUEST_OPTIONS = (
     "deadline",
     "lock_wait",
     "decided_by",
+    "replace_primary",
 )
 
 SPEC = dict(
@@ -271,6 +280,7 @@ SPEC = dict(
     **glue.REPLICATION_SPEC,
     primary={"type": "str", "default": "auto"},
     mode={"type": "str", "required": True, "choices": ["planned", "emergency", "continue_alone"]},
+    replace_primary={"type": "str", "default": ""},
     city={"type": "str", "default": ""},
     decided_by={"type": "str", "default": ""},
     accept_data_loss={"type": "str", "default": ""},

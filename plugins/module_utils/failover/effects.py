@@ -32,6 +32,7 @@ from ..server.session import ConnectFailed, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import lineage
 from ..topology.observe import Members
+from .plan import replace_command
 
 FREEZE_SECONDS = 8.0
 """Time limit for stopping a receiver. STOP REPLICA waits for a connection attempt in progress, which ends after
@@ -52,6 +53,9 @@ UNREACHABLE_SECONDS = 0.1
 """Least time for one more poll of a server that the manager has found unreachable. It also gets as long as the other
 members need, so that this follows the network's round trip time.
 """
+
+FENCE_SECONDS = 0.25
+"""Time for which a promotion waits for the fencing of a primary that may be stalled. The fencing then goes on alone."""
 
 WORK_SECONDS = 4.0
 """Time limit for reading the applier's activity. That reads counters of many threads on a busy server: up to a second
@@ -86,16 +90,26 @@ class LiveEffects:
     """The operations on a real cluster.
 
     ``deadline``: seconds for one operation on one server. ``silent``: members that are expected to be unreachable.
+    ``stalled``: a live primary that is being replaced. It is waited for only by a poll of that server alone.
     """
 
     def __init__(
-        self, members: Members, cluster: str, login: ReplicationLogin, *, deadline: float, silent: Collection[str] = ()
+        self,
+        members: Members,
+        cluster: str,
+        login: ReplicationLogin,
+        *,
+        deadline: float,
+        silent: Collection[str] = (),
+        stalled: str = "",
     ) -> None:
         self._members = members
         self._login = login
         self._deadline = deadline
         self._locks = Locks(members, cluster, within=deadline)
-        self._silent = silent
+        self._silent = {*silent, stalled}
+        self._stalled = stalled
+        self._polls: dict[str, concurrent.futures.Future[Observation]] = {}
 
     # --- reading -----------------------------------------------------------------------------------------------------
     def clock(self) -> float:
@@ -107,7 +121,11 @@ class LiveEffects:
     def observe(self, names: Optional[Sequence[str]] = None) -> Observation:
         asked = [m.name for m in self._members.members] if names is None else list(names)
         poll = functools.partial(self._members.observe, within=self._deadline)
-        doubtful = {name: in_background(functools.partial(poll, [name])) for name in asked if name in self._silent}
+        if asked == [self._stalled]:
+            if self._stalled in self._polls:
+                concurrent.futures.wait([self._polls[self._stalled]], timeout=self._deadline)
+            return poll(asked)
+        doubtful = {name: self._poll_in_background(name) for name in asked if name in self._silent}
         if not doubtful:
             return poll(asked)
         began = time.monotonic()
@@ -119,6 +137,13 @@ class LiveEffects:
             answers[name] = future.result().answers[name] if future.done() else late
         members = tuple(m for m in self._members.members if m.name in answers)
         return dataclasses.replace(seen, members=members, answers=answers)
+
+    def _poll_in_background(self, name: str) -> concurrent.futures.Future[Observation]:
+        """Poll a member that may not answer. While the last poll still has its connection, there is no result."""
+        if name == self._stalled and name in self._polls and not self._polls[name].done():
+            return concurrent.futures.Future()
+        self._polls[name] = in_background(functools.partial(self._members.observe, [name], within=self._deadline))
+        return self._polls[name]
 
     def add_members(self, members: Sequence[Member]) -> None:
         self._members.add(members)
@@ -480,6 +505,15 @@ class LiveEffects:
         :returns: the accounts whose sessions this account is not allowed to kill.
         :raises HaError: offline_mode could not be set, or the sessions could not be listed.
         """
+        if name != self._stalled:
+            return self._fence(name)
+        fencing = in_background(functools.partial(self._fence, name))
+        concurrent.futures.wait([fencing], timeout=FENCE_SECONDS)
+        if not fencing.done():
+            raise HaError("deadline_exceeded", f"no response within {FENCE_SECONDS:g} s; its keeper fences it")
+        return fencing.result()
+
+    def _fence(self, name: str) -> list[str]:
         session = self._extra_session(name)
         try:
             session.execute("SET GLOBAL offline_mode = ON", within=self._deadline)
@@ -608,7 +642,8 @@ class LiveEffects:
             "writes_not_blocked",
             f"cannot block writes on {name} within {budget:g} s{undone}",
             evidence={"member": name, "budget_s": budget, "errno": error.errno},
-            next_step="Run SHOW PROCESSLIST and look for a waiting commit, a long transaction or a metadata lock.",
+            next_step="Run SHOW PROCESSLIST and look for a waiting commit, a long transaction or a metadata lock."
+            f" If the primary cannot commit, run {replace_command(name)}.",
         )
 
     def executed(self, name: str) -> GtidSet:

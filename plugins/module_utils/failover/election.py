@@ -54,8 +54,9 @@ def elect_new_primary(
     A server with errant transactions is not a candidate, and what it received is ignored. One that did not receive
     everything is a candidate if another can be its donor. Prefer in this order: one that is already partly promoted
     (writable), the requested one, one whose rows are not known to differ, one whose settings keep everything it
-    receives, one that lacks at most ``CATCH_UP_LIMIT`` transactions, one within ``LAG_TOLERANCE``, the higher priority,
-    the old primary's city, fewer missing transactions, the smaller apply backlog, the name.
+    receives, one that can serve clients, one that lacks at most ``CATCH_UP_LIMIT`` transactions, one within
+    ``LAG_TOLERANCE``, the higher priority, the old primary's city, fewer missing transactions, the smaller apply
+    backlog, the name.
 
     :param servers: the semi-sync replicas whose receivers are stopped.
     :param excluded: servers that failed to apply or fetch earlier in this run, and why.
@@ -121,6 +122,7 @@ def elect_new_primary(
             s.name != request.primary,
             s.differs,
             bool(promotion_blockers(s.settings)),
+            s.name in request.unfit,
             len(received - s.received) > CATCH_UP_LIMIT,
             bool(s.unapplied) and ready[s.name] < max(ready.values()) - LAG_TOLERANCE,
             -priority.get(s.name, 0),
@@ -205,6 +207,7 @@ def choose_switchover_target(
         eligible,
         key=lambda n: (
             observation.states[n].differs,
+            n in request.unfit,
             -priority.get(n, 0),
             not in_primary_city(start.term, reachable[n]),
             len(observation.states[n].unapplied),

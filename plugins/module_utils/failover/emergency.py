@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Emergency failover: replace a primary that is dead or partitioned from its replicas.
+"""Emergency failover: replace a primary that is dead, partitioned from its replicas, or named in the request.
 
 The order is the safety argument (docs/safety.md): no election before enough semi-sync replicas have a stopped receiver,
 no promotion before the zero-loss proof, no writes before semi-sync is enabled, and the membership record is the new
@@ -38,6 +38,10 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
     if start.needs_silence:
         with run.phase("silence"):
             _confirm_primary_down(run, start, observation)
+    primary = observation.by_uuid(start.old_primary_uuid)
+    if primary and primary.writable and not primary.offline_mode and run.request.replaces(primary.name):
+        committed = GtidSet.parse(run.request.committed) | primary.executed
+        run.request = dataclasses.replace(run.request, committed=str(committed))
     frozen = _stop_receivers(run, start)
     partly_promoted = next((s for s in frozen.states.values() if s.writable), None)
     frozen = _leave_out_diverged(run, start, plan.without_waiting_commits(frozen, partly_promoted))

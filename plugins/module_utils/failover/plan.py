@@ -30,6 +30,7 @@ from ..topology.diagnose import Diagnosis
 from ..topology.lineage import first_term_of_timeline
 from ..topology.proof import PROVEN, Proof, why_not_stopped
 from ..topology.witnesses import sidecar_problem
+from . import stalled_replicas
 
 PLANNED, EMERGENCY = "planned", "emergency"
 AUTO = "auto"
@@ -57,6 +58,9 @@ class Request:
     * ``unreachable``: members that the manager has just failed to reach, and that are not waited for.
     * ``decided_by``: the operator who decided to continue in one city (``alone.py``).
     * ``committed``: the last ``gtid_executed`` that the manager saw on the primary. The elected server must have it.
+    * ``replace_primary``: the primary to replace although it is alive. If another server serves as the primary by now,
+      nothing is done. A switchover then assumes that the primary's clients are cut off.
+    * ``unfit``: members that could not serve clients now. They are elected only if no other can be.
     """
 
     mode: str
@@ -75,6 +79,12 @@ class Request:
     decided_by: str = ""
     committed: str = ""
     switchover_timeout: float = 120.0
+    replace_primary: str = ""
+    unfit: tuple[str, ...] = ()
+
+    def replaces(self, primary: Optional[str]) -> bool:
+        """Return whether this primary is to be replaced whatever its state."""
+        return bool(primary) and primary == self.replace_primary
 
 
 @dataclasses.dataclass(frozen=True)
@@ -85,7 +95,7 @@ class Start:
     * ``acknowledgers``: the reachable registered semi-sync replicas.
     * ``needs_silence``: the replicas that still appear connected to the primary, and must be polled again to confirm
       that it is down.
-    * ``cut``: network partition. The primary is reachable, but its semi-sync replicas receive nothing from it.
+    * ``cut``: the primary may be alive and reachable, so it is queried for the proof if necessary, and fenced.
     """
 
     mode: str
@@ -186,6 +196,7 @@ def check_preconditions(request: Request, observation: Observation, diagnosis: D
                 members=names,
             )
         )
+    reasons += _replace_primary_problems(request, names)
     if request.accept_data_loss and not is_operator_name(request.accept_data_loss):
         reasons.append(
             make_reason(
@@ -222,6 +233,11 @@ def check_preconditions(request: Request, observation: Observation, diagnosis: D
     reachable = registered_names(term, observation)
     required = durability.freeze_required(term.n, term.k) if term.n and term.k else 1
     locks = _locks(request, term, reachable)
+    never = {*request.never, *marked_never_promote(term, observation.members)}
+    stalled = stalled_replicas.dispensable(
+        [observation.states[n] for n in reachable], term, max(required, locks), never
+    )
+    reachable = {name: uuid for name, uuid in reachable.items() if name not in stalled or name == request.primary}
     check = _switchover_problems if request.mode == PLANNED else _emergency_problems
     # In an emergency an unsupported member must not leave the cluster without a primary: it acknowledges nothing.
     reasons += _unsupported_members(observation) if request.mode == PLANNED else []
@@ -230,7 +246,8 @@ def check_preconditions(request: Request, observation: Observation, diagnosis: D
         return Refusal(tuple(reasons))
     connected = verdicts.connected_replicas(observation, diagnosis.primary_uuid) if request.mode == EMERGENCY else []
     connected = [name for name in connected if not _received_nothing(request, observation.states[name])]
-    if is_shutting_down(observation, diagnosis.primary or "", connected):
+    live = request.replaces(diagnosis.primary)
+    if live or is_shutting_down(observation, diagnosis.primary or "", connected):
         connected = []
     return Start(
         mode=request.mode,
@@ -241,7 +258,26 @@ def check_preconditions(request: Request, observation: Observation, diagnosis: D
         required=required,
         locks=locks,
         needs_silence=tuple(connected),
-        cut=request.mode == EMERGENCY and observation.by_uuid(diagnosis.primary_uuid) is not None,
+        cut=request.mode == EMERGENCY and (live or observation.by_uuid(diagnosis.primary_uuid) is not None),
+    )
+
+
+def _replace_primary_problems(request: Request, names: Sequence[str]) -> list[Reason]:
+    name = request.replace_primary
+    if not name or (name in names and name != request.primary):
+        return []
+    why = "it is also named as the new primary" if name in names else "it is not a member of this cluster"
+    hint = (
+        "Name the current primary in replace_primary (mysql_ha_replace_primary in a playbook), and another in primary."
+    )
+    return [make_reason("unknown_primary", f"cannot replace {name!r}: {why}", hint, members=list(names))]
+
+
+def replace_command(primary: Optional[str]) -> str:
+    """Return how an operator replaces a primary in any state. No state of that primary causes a refusal."""
+    return (
+        "mysql-ha failover CLUSTER, or the playbook lossless.mysql_ha.failover with"
+        f" -e mysql_ha_replace_primary={primary}"
     )
 
 
@@ -331,10 +367,11 @@ def _switchover_problems(
                 f"not_lossless_{diagnosis.verdict}",
                 f"a switchover requires a healthy cluster, but this one is {diagnosis.verdict}: "
                 + "; ".join(diagnosis.reasons),
-                f"{silent.next_step} The primary is running: do not run an emergency failover."
+                f"{silent.next_step} The primary is running. To replace it anyway, run"
+                f" {replace_command(diagnosis.primary)}."
                 if silent is not None and silent.alive
-                else "Repair it first with the playbook lossless.mysql_ha.site. If the primary is down, use mode"
-                " emergency (playbook lossless.mysql_ha.failover).",
+                else "Repair it first with the playbook lossless.mysql_ha.site. If the primary is down or cannot"
+                f" commit, use mode emergency: run {replace_command(diagnosis.primary)}.",
                 verdict=diagnosis.verdict,
             )
         ]
@@ -443,23 +480,26 @@ def _emergency_problems(
     reasons = []
     silent = observation.silent.get(diagnosis.primary or "")
     answers = diagnosis.verdict not in _NEXT_BY_VERDICT and observation.by_uuid(diagnosis.primary_uuid)
-    if answers and not request.cut:
+    live = request.replaces(diagnosis.primary)
+    if answers and not request.cut and not live:
         reasons.append(
             make_reason(
                 "primary_alive",
-                f"{diagnosis.primary} is reachable ({diagnosis.verdict}): an emergency failover requires a primary"
-                " that is down or isolated by a network partition",
-                "Use mode planned (playbook lossless.mysql_ha.switchover).",
+                f"{diagnosis.primary} is reachable ({diagnosis.verdict}): an emergency failover replaces a live primary"
+                " only if it is named",
+                "If it commits, use mode planned (playbook lossless.mysql_ha.switchover). Otherwise run"
+                f" {replace_command(diagnosis.primary)}.",
                 primary=diagnosis.primary,
                 verdict=diagnosis.verdict,
             )
         )
-    elif silent is not None and silent.alive:
+    elif silent is not None and silent.alive and not live:
         reasons.append(
             make_reason(
                 "primary_alive_no_login",
                 f"{diagnosis.primary} is reachable but refuses the login: {silent.message}",
-                f"{silent.next_step} The primary is running.",
+                f"{silent.next_step} The primary is running. To replace it anyway, run"
+                f" {replace_command(diagnosis.primary)}.",
                 primary=diagnosis.primary,
                 kind=silent.kind,
                 errno=silent.errno,
@@ -549,7 +589,8 @@ def check_primary_down(start: Start, before: Observation, after: Observation) ->
             "primary_alive_elsewhere",
             f"{start.old_primary} is unreachable from this host, but alive according to"
             f" {', '.join(still_receiving) or 'a second check'}",
-            "Check the network between the control host and the primary. Nothing was changed.",
+            "Check the network between the control host and the primary. Nothing was changed. If clients cannot"
+            f" commit, run {replace_command(start.old_primary)}.",
             heard_by=still_receiving,
         )
     )
@@ -561,7 +602,7 @@ def _not_partitioned(start: Start, still_receiving: Sequence[str]) -> Refusal:
             "replication_not_cut",
             f"{start.old_primary} is not partitioned: it replicates to {', '.join(still_receiving)} and waits for"
             f" {start.term.k}, so it can acknowledge commits",
-            "Nothing was changed. If writes on the primary still hang, check its disk and its locks.",
+            f"Nothing was changed. If writes on the primary still hang, run {replace_command(start.old_primary)}.",
             heard_by=list(still_receiving),
             k=start.term.k,
         )
@@ -842,7 +883,8 @@ def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]])
         make_reason(
             "long_transactions",
             f"{len(blockers)} transactions on {start.old_primary} have been open for longer than writes may be blocked",
-            "Wait for them to finish or KILL them, then run again.",
+            "Wait for them to finish or KILL them, then run again. If the primary cannot commit them, run"
+            f" {replace_command(start.old_primary)}.",
             transactions=[dict(b) for b in blockers],
         )
     )

@@ -65,6 +65,7 @@ def fail_over(
     run_id: str = "",
     silent: str = "",
     sessions: Optional[Mapping[str, Session]] = None,
+    open_journal: Callable[[str, str, str], Journal] = Journal,
 ) -> Report:
     """Promote the requested or elected server, and prove that no acknowledged transaction was lost.
 
@@ -85,8 +86,10 @@ def fail_over(
         witnesses=True,
     )
     pool.adopt(sessions or {})
-    effects = LiveEffects(pool, cluster, replication, deadline=request.deadline, silent={silent, *request.unreachable})
-    journal = Journal(journal_directory, cluster, run_id)
+    stalled = request.replace_primary if request.mode == EMERGENCY else ""
+    doubtful = {silent, *request.unreachable}
+    effects = LiveEffects(pool, cluster, replication, deadline=request.deadline, silent=doubtful, stalled=stalled)
+    journal = open_journal(journal_directory, cluster, run_id)
     try:
         return Procedure(
             effects, members, request, journal, acknowledgement=acknowledgement, check_only=check_only
@@ -183,7 +186,8 @@ def _run_under_host_lock(run: Run, waited: Optional[HaError]) -> Report:
         observation, diagnosis = run.poll()
     if _already_primary(run, diagnosis) or _ended_elsewhere(run, resumed, diagnosis):
         return run.report
-    if waited and not resumed and observation.by_uuid(diagnosis.primary_uuid):
+    named = run.request.replaces(diagnosis.primary)
+    if waited and not resumed and not named and observation.by_uuid(diagnosis.primary_uuid):
         raise waited  # its holder has left a primary, which this run must not judge by an older suspicion
     start = _plan_run(run, observation, diagnosis)
     resume.carry_over_committed(run, start)
@@ -240,11 +244,15 @@ def _switch_over(run: Run) -> Report:
 
 
 def _already_primary(run: Run, diagnosis: Diagnosis) -> bool:
-    """Return whether the requested server is already the primary, and writable."""
+    """Return whether the primary is writable, and is already the requested server, or not the one to replace."""
     server = diagnosis.servers.get(diagnosis.primary or "")
     alive = server is not None and server.verdict == verdicts.PRIMARY
-    requested = run.request.primary == diagnosis.primary
-    if alive and requested:
+    replaced = run.request.replace_primary in diagnosis.servers and not run.request.replaces(diagnosis.primary)
+    requested = run.request.primary == diagnosis.primary and not run.request.replace_primary
+    if alive and (requested or replaced):
+        if replaced and diagnosis.term:
+            run.report.ended_elsewhere, run.report.zero_loss = diagnosis.term.run_id, diagnosis.term.proof
+            run.report.record_primary(diagnosis.primary or "", diagnosis.term)
         run.report.new_primary = diagnosis.primary or ""
         run.report.new_primary_uuid = diagnosis.primary_uuid
         run.report.notes.append(f"{diagnosis.primary} is already the primary")

@@ -43,7 +43,8 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
     :raises HaError: the switchover was rolled back and the old primary accepts writes, except as ``not_undone`` in the
         evidence says.
     """
-    refusal = plan.check_long_transactions(start, _long_transactions(run, start))
+    cut_off = run.request.replaces(start.old_primary)
+    refusal = plan.check_long_transactions(start, (_end_orphans if cut_off else _long_transactions)(run, start))
     if refusal:
         run.refuse(refusal)
     states = observation.states
@@ -58,7 +59,7 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
             # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
             _tell_flow_control(run, start, target.server_uuid)
             _catch_up(run, start, run.request.switchover_timeout)
-            if states[start.old_primary].host_report:
+            if states[start.old_primary].host_report and not cut_off:
                 _wait_for_event_records(run, start)
             run.effects.rotate_binlog(start.target)
             _wait_for_receivers(run, start, ahead)
@@ -112,6 +113,23 @@ def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
         again = run.effects.blockers(start.old_primary, run.request.block_budget)
         found = [each for each in again if each["thread"] in threads]
     return found
+
+
+def _end_orphans(run: Run, start: Start) -> list[dict[str, Any]]:
+    """End the old transactions that wait for clients which are cut off. Return the old ones that are changing rows."""
+    ended: set[int] = set()
+    while True:
+        found = run.effects.blockers(start.old_primary, run.request.block_budget)
+        working = [each for each in found if not each["idle"] and each["rows_modified"] and each["thread"] not in ended]
+        orphans = {each["thread"] for each in found if each["idle"]} - ended
+        if working or not orphans:
+            break
+        for thread in sorted(orphans):
+            run.effects.end_session(start.old_primary, thread)
+        ended |= orphans
+    if ended:
+        run.report.notes.append(f"{start.old_primary}: killed {len(ended)} sessions with idle transactions")
+    return working
 
 
 def _wait_for_event_records(run: Run, start: Start) -> None:

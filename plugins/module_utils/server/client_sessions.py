@@ -36,11 +36,12 @@ _WITH_KILLED = _CLIENTS.format(
 )
 _OLDEST = "AND p.USER NOT IN ('system user', 'event_scheduler') ORDER BY seconds DESC LIMIT 20"
 _LONG = f"""SELECT p.ID AS thread, p.USER AS user, p.HOST AS host,
+    p.COMMAND = 'Sleep' OR t.trx_state = 'LOCK WAIT' AS idle,
     TIMESTAMPDIFF(SECOND, t.trx_started, NOW()) AS seconds, t.trx_rows_modified AS rows_modified
     FROM information_schema.innodb_trx t JOIN performance_schema.processlist p ON p.ID = t.trx_mysql_thread_id
     WHERE t.trx_started < NOW() - INTERVAL %s SECOND {_OLDEST}"""
 _LONG_BY_EVENTS = f"""SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, e.TIMER_WAIT DIV 1e12 AS seconds,
-    NULL AS rows_modified FROM performance_schema.events_transactions_current e
+    p.COMMAND = 'Sleep' AS idle, NULL AS rows_modified FROM performance_schema.events_transactions_current e
     JOIN performance_schema.threads t USING (THREAD_ID) JOIN performance_schema.processlist p ON p.ID = t.PROCESSLIST_ID
     WHERE e.STATE = 'ACTIVE' AND e.TIMER_WAIT DIV 1e12 > %s {_OLDEST}"""
 
@@ -66,7 +67,10 @@ def clients(session: Session, *, within: float) -> list[Client]:
 
 
 def long_transactions(session: Session, seconds: int, *, within: float) -> list[Row]:
-    """Return the client transactions that have been open for more than ``seconds``, oldest first."""
+    """Return the client transactions that have been open for more than ``seconds``, oldest first.
+
+    ``idle``: it waits for its client, or for a row lock.
+    """
     return processlist_query.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
 
 
