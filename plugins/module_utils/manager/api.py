@@ -10,8 +10,8 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                tick_late_s (how late the last poll ended),
                tick_duration_s (from its queries to the last response or the deadline), cpu_s (of this process)}
     clusters  {name: {
-        verdict      healthy | dead | dead_or_isolated | controller_cut | replication_cut | disk_full | degraded
-                     | unknown
+        verdict      healthy | dead | dead_or_isolated | controller_cut | replication_cut | disk_full
+                     | writes_stalled | degraded | unknown
         reasons      [sentence]                 the reasons for the verdict
         since        when this verdict began
         action       none | waiting | acting | held (blocked)      the manager's response
@@ -25,7 +25,9 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
         writes       {state (open|unsafe: commits wait for too few acknowledgements|waiting: commits are blocked|
                       closed: no server is writable|unknown), since, wake_at (when it becomes CRITICAL if it lasts, or
                       None), large_transaction (the transaction that blocks all commits, or ""),
-                      unreachable [sentence] (closed, because the VIP, write port, health check or hook has failed)}
+                      unreachable [sentence] (closed, because clients do not get to the primary),
+                      stall: None, or {kind (commit|routing|connections|proxies|crawl), cause, since, held_by (the
+                      evidence against a move, or ""), limit_s (None if moves are off), next_step}}
         failover     whether a failover would succeed if the primary failed now: {possible (None: not known yet),
                       obstacles [sentence], held_by [sentence] (why it would not be automatic),
                       risks [sentence] (problems that do not block it), next_step (for the obstacles, or ""),
@@ -68,7 +70,7 @@ member failures it can still tolerate), heartbeat (the newest sequence number), 
 
 ``recoveries()``: newest first::
 
-    {id, cluster, at, ended_at, trigger (automatic|switchover|maintenance), verdict, reasons,
+    {id, cluster, at, ended_at, trigger (automatic|switchover|failover|maintenance), verdict, reasons,
      outcome (running|promoted|refused|failed|yielded|superseded|would_act|done), old_primary, new_primary, term,
      zero_loss, run_id, outage_ms, phases [{name, start_ms, duration_ms}], refusal [sentence], next_step, journal,
      hooks [{name, when, ok, message, duration_ms}], acknowledged {by, at} or None}
@@ -109,6 +111,9 @@ class Api(Protocol):
 
         :raises HaError: the refusal of the failover procedure, with its evidence and next step.
         """
+
+    def failover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+        """Like ``switchover``, but run an emergency failover, even if the primary is alive."""
 
     def maintain(self, cluster: str, member: str, operation: str, by: str, reason: str) -> Mapping[str, Any]:
         """Run an operation on one member and return its entry of ``recoveries()``.

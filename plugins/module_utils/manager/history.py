@@ -3,12 +3,14 @@
 
 It is one append-only file of JSON lines, each fsynced before the call returns: the start, updates and end of
 recoveries, and acknowledgements, pauses and resumes. A line truncated by a crash is ignored. A manager that cannot
-write its history does not act: ``unwritable`` gives the cause until a write succeeds again.
+write its history does not act: ``unwritable`` gives the cause until a write succeeds again. A disk that hangs
+only delays the records (``state_disk.py``).
 """
 
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import threading
@@ -19,6 +21,7 @@ from .. import durable_file
 from ..durable_file import DurableFile
 from ..errors import HaError, defect
 from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
+from .state_disk import DiskHangs, DiskQueue
 
 FILE = "history.jsonl"
 
@@ -52,6 +55,7 @@ class History:
         self._unwritten: set[str] = set()
         self._pauses: dict[str, Pause] = {}
         self._file: Optional[DurableFile] = None
+        self._disk = DiskQueue()
         self._lock_fd = -1
         try:
             durable_file.make_directory(directory)
@@ -97,7 +101,9 @@ class History:
     def _apply(self, record: Mapping[str, Any]) -> None:
         what = record["what"]
         if what in ("recovery", "change"):
-            self._upsert(record["values"])
+            # The start of an entry is missing if a disk that hung then failed to write it.
+            if what == "recovery" or "cluster" in record["values"] or record["values"]["id"] in self._entries:
+                self._upsert(record["values"])
         elif what == "pause":
             self._pauses[record["cluster"]] = Pause(record["by"], record["reason"], record["at"], record["until"])
         elif what == "resume":
@@ -140,14 +146,20 @@ class History:
         if self._file is None:
             raise defect("write to a closed history")
         try:
-            self._file.append(_line(record))
+            with contextlib.suppress(DiskHangs):
+                self._disk.run(functools.partial(self._file.append, _line(record)))
         except OSError as error:
             self.unwritable = f"{self.path}: {error.strerror}"
             raise _unwritable(self.path, error) from error
         self.unwritable = ""
         self._apply(record)
-        if len(self._entries) > 2 * KEEP:
+        if len(self._entries) > 2 * KEEP and not self.hangs:
             self._compact()
+
+    @property
+    def hangs(self) -> bool:
+        """Return whether records are waiting for the disk."""
+        return self._disk.hangs
 
     def writable(self) -> bool:
         """Return whether the last write succeeded. After a failure, retry with a test write periodically."""
@@ -289,6 +301,7 @@ class History:
                     zero_loss=e.get("zero_loss") or "",
                     codes=tuple(e.get("codes") or ()),
                     acknowledged=bool(e.get("acknowledged")),
+                    verdict=e.get("verdict") or "",
                 )
                 for e in self._of_cluster.get(cluster, ())
                 if not e.get("election")
@@ -303,7 +316,8 @@ class History:
     def close(self) -> None:
         with self._lock:
             if self._file is not None:
-                self._file.close()
+                with contextlib.suppress(DiskHangs):
+                    self._disk.run(self._file.close)
             if self._lock_fd >= 0:
                 os.close(self._lock_fd)
             self._file, self._lock_fd = None, -1

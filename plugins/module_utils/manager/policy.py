@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Decides the response to a verdict: do nothing, act, wait (for a time) or hold (for an operator). Pure.
 
-The cooldown stops a flapping network from moving the primary back and forth. It never blocks the failover of a dead
-primary after a proven failover: a cluster whose last failover was proven lossless is as sound as one that never failed
-over.
+The cooldown stops a flapping network or an overload from moving the primary back and forth. It never blocks the
+failover of a dead primary after a proven failover: a cluster whose last failover was proven lossless is as sound as one
+that never failed over. Attempts are never given up, because each makes its own proof.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SUPERSEDED = "superseded"
 DONE = "done"
 """The outcome of a successful member operation."""
 
-AUTOMATIC, SWITCHOVER, MAINTENANCE = "automatic", "switchover", "maintenance"
+AUTOMATIC, SWITCHOVER, FAILOVER, MAINTENANCE = "automatic", "switchover", "failover", "maintenance"
 """The triggers of history entries. Only automatic recoveries restrict the manager's next action."""
 
 WITHDRAWAL = "withdrawal"
@@ -38,9 +38,6 @@ PROVEN = "proven"
 
 RETRY_FIRST, RETRY_LONGEST = 2.0, 30.0
 """Seconds before a refused or failed attempt at the same incident is retried; doubles up to the maximum."""
-
-ATTEMPTS = 5
-"""Number of failed (not refused) attempts at one incident before an operator is required."""
 
 LOCK_YIELD_SECONDS = 3.0
 """Seconds to leave a cluster to the holder of its lock: enough for a failover and for its result to be visible."""
@@ -124,6 +121,7 @@ class Attempt:
     zero_loss: str = ""
     codes: tuple[str, ...] = ()
     acknowledged: bool = False
+    verdict: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -143,6 +141,7 @@ class Situation:
 
     ``busy``: the limit of concurrent recoveries is reached. ``term``: the current term. ``healthy_at``: when the
     primary was last seen committing, in epoch seconds. ``returned_at``, ``booting_since``: see ``restarts.Restarts``.
+    ``stall_ended``: the term and the time at which a move last ended a write stall, whichever manager made it.
     """
 
     attempts: Sequence[Attempt] = ()
@@ -154,6 +153,7 @@ class Situation:
     healthy_at: float = 0.0
     returned_at: float = 0.0
     booting_since: Optional[float] = None
+    stall_ended: Optional[tuple[int, float]] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -215,6 +215,8 @@ def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> 
     if held:
         return Hold(tuple(held))
     same = [a for a in situation.attempts if _same_incident(a, verdict, situation)]
+    if verdict.verdict in DEATHS:  # attempts to move it while it was alive do not delay its failover
+        same = [a for a in same if a.verdict != verdicts.WRITES_STALLED]
     later = _retry_delay(same, situation.returned_at, now) or _boot_delay(situation.booting_since, now)
     if later is not None:
         return later
@@ -245,9 +247,9 @@ def global_holds(rules: Rules, situation: Situation, now: float) -> list[str]:
 def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Sequence[str]:
     """Return all reasons not to act, so that an operator can fix them in one pass."""
     found = global_holds(rules, situation, now)
-    if verdict.verdict in verdicts.ALIVE_BUT_BLOCKED and not rules.act_on_cut:
+    if verdict.verdict in (verdicts.REPLICATION_CUT, verdicts.DISK_FULL) and not rules.act_on_cut:
         found.append(f"{verdict.verdict} only raises an alert for this cluster (replication_cut.act is false)")
-    cooling = cooldown(rules, situation.attempts)
+    cooling = _stall_cooldown(rules, situation) if verdict.stalled else cooldown(rules, situation.attempts)
     # An intermittent partition would move the primary back and forth; a dead primary or a full disk would not.
     # Nor would a failover that has already begun.
     begun = verdict.turned or any(
@@ -256,13 +258,18 @@ def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: flo
     if cooling is not None and now < cooling and verdict.verdict not in (*DEATHS, verdicts.DISK_FULL) and not begun:
         found.append("cooldown: the last failover was recent, and this primary is alive")
     last = _last_automatic(situation.attempts)
-    if last is not None and not last.acknowledged and not _same_incident(last, verdict, situation):
-        # A withdrawn proof has its own alert, and the next failover makes its own proof.
-        if last.outcome == PROMOTED and last.zero_loss not in (PROVEN, WITHDRAWN):
-            found.append("the last failover was not proven lossless: acknowledge it first with mysql-ha ack")
-        if last.outcome == FAILED and INTERRUPTED not in last.codes:
-            found.append("the last failover failed: acknowledge it first with mysql-ha ack")
+    # A withdrawn proof has its own alert, and the next failover makes its own proof.
+    if last and not last.acknowledged and last.outcome == PROMOTED and last.zero_loss not in (PROVEN, WITHDRAWN):
+        found.append("the last failover was not proven lossless: acknowledge it first with mysql-ha ack")
     return found
+
+
+def _stall_cooldown(rules: Rules, situation: Situation) -> Optional[float]:
+    """Return when a live primary may be moved again. The failover of a dead one does not count."""
+    promoted = [a for a in situation.attempts if a.outcome == PROMOTED]
+    if situation.stall_ended and all(a.term < situation.stall_ended[0] for a in promoted):
+        return situation.stall_ended[1] + rules.cooldown
+    return cooldown(rules, [a for a in promoted if a.verdict in (verdicts.WRITES_STALLED, verdicts.REPLICATION_CUT)])
 
 
 def cooldown(rules: Rules, attempts: Sequence[Attempt]) -> Optional[float]:
@@ -308,7 +315,7 @@ def _boot_delay(since: Optional[float], now: float) -> Optional[Decision]:
 
 
 def _retry_delay(same: Sequence[Attempt], returned_at: float, now: float) -> Optional[Decision]:
-    """Return the Wait or Hold that earlier attempts at this incident require, if any."""
+    """Return the Wait that earlier attempts at this incident require, if any."""
     tried = [a for a in same if a.outcome in (REFUSED, FAILED, YIELDED) and INTERRUPTED not in a.codes]
     if not tried:
         return None
@@ -318,12 +325,9 @@ def _retry_delay(same: Sequence[Attempt], returned_at: float, now: float) -> Opt
         return (
             Wait(("another run holds this cluster's lock",), until) if _before(now, until, LOCK_YIELD_SECONDS) else None
         )
-    failed = [a for a in tried if a.outcome == FAILED and not a.acknowledged]
-    if len(failed) >= ATTEMPTS:
-        return Hold((f"{len(failed)} attempts failed: acknowledge the last one with mysql-ha ack",))
     # A member that returns may be what the refusals asked for, so they start over.
     count = sum(a.outcome != REFUSED or a.ended_at >= returned_at for a in tried)
-    pause = min(RETRY_FIRST * 2 ** max(count - 1, 0), RETRY_LONGEST)
+    pause = min(RETRY_FIRST * 2 ** min(max(count - 1, 0), 10), RETRY_LONGEST)
     until = last.ended_at + pause
     if _before(now, until, pause):
         return Wait((f"last attempt: {last.outcome} ({', '.join(last.codes)}); waiting to retry",), until)

@@ -9,6 +9,9 @@ where it is useful: ``global_status``, which sums the counters of all threads, o
 semi-sync is on), and ``file_summary_by_event_name``, which scans all open files, on replicas. A primary's thread
 states, and whether its error log reports a full disk, are read only while its heartbeat row is stale.
 
+Every few seconds, and every second while something is wrong, the detailed form of the query also reads the keeper's
+report and the evidence of ``server/write_stall.py``.
+
 Bytes written to the relay log substitute for its position, which performance_schema lacks. They grow while a single
 large transaction is being received, when neither the heartbeat count nor the last queued GTID changes.
 """
@@ -16,9 +19,10 @@ large transaction is being received, when neither the heartbeat count nor the la
 from __future__ import annotations
 
 import json
+import math
 from typing import AbstractSet, Mapping, Optional, Sequence
 
-from ..server import disk_full, witness
+from ..server import disk_full, keeper_report, out_of_band_heartbeat, witness, write_stall
 from ..server.dialect import Dialect
 from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
@@ -29,6 +33,10 @@ Row = Sequence[Optional[bytes]]
 """The columns of a result row as the server sent them; None for NULL."""
 
 _STATUS = ("clients", "wait_sessions", "no_tx", "status")
+_REFUSALS = ("Connection_errors_max_connections", "Connection_errors_internal", "Connection_errors_accept")
+
+DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 5.0, 0.9
+"""Least seconds between two detailed polls."""
 
 _COLUMNS: tuple[tuple[str, str], ...] = (
     ("server_uuid", "@@GLOBAL.server_uuid"),
@@ -90,6 +98,11 @@ _SENDING = (
     " AND PROCESSLIST_STATE LIKE 'Sending binlog event%')"
 )
 
+_DETAILS = (
+    f", IF(@@GLOBAL.read_only, {write_stall.COUNTERS}, {write_stall.ACTIVITY})"
+    f" AS activity, ({out_of_band_heartbeat.select_variables(keeper_report.VARIABLE)} LIMIT 1) AS report"
+)
+
 _FROM = (
     " FROM (SELECT 1 AS one) AS one"
     f" LEFT JOIN {SCHEMA}.term AS t ON t.revision = (SELECT MAX(revision) FROM {SCHEMA}.term)"
@@ -98,7 +111,7 @@ _FROM = (
 )
 
 
-def statement(names: Dialect, known: AbstractSet[str]) -> str:
+def statement(names: Dialect, known: AbstractSet[str], *, detailed: bool = False) -> str:
     """Build the poll query with the variable names of one server's version.
 
     :param known: the server's semi-sync variables, in lower case. A missing one (plugin not loaded) is read as NULL.
@@ -110,6 +123,7 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
         status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
+        status_names += "".join(f", '{name}'" for name in _REFUSALS)
         # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"
@@ -132,7 +146,7 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
     }
     # Short aliases, because the server sends them with every result.
     columns = ", ".join(f"{expression} AS c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
-    return "SELECT " + columns.format(**values) + _FROM
+    return "SELECT " + columns.format(**values) + (_DETAILS if detailed else "") + _FROM
 
 
 class Reader:
@@ -142,6 +156,16 @@ class Reader:
         self._name = name
         self._key: tuple[Optional[bytes], ...] = ()
         self._term: Optional[TermRow] = None
+        self._activity: Optional[write_stall.Activity] = None
+        self._problems: Optional[tuple[keeper_report.Problem, ...]] = None
+        self._details_at, self._in_trouble = -math.inf, False
+
+    def takes_details(self, now: float) -> bool:
+        """Return whether the poll that is sent now should be the detailed one."""
+        if now - self._details_at < (DETAILS_EVERY_IN_TROUBLE if self._in_trouble else DETAILS_EVERY):
+            return False
+        self._details_at = now
+        return True
 
     def read(self, row: Row, asked_at: float, answered_at: float) -> Sample:
         """Convert a result row to a sample.
@@ -150,10 +174,13 @@ class Reader:
         """
         if len(row) == 1:
             return self._of_witness(_text(row[0]), asked_at, answered_at)
-        if len(row) != len(_COLUMNS):
+        if len(row) == len(_COLUMNS) + 2:
+            self._activity = write_stall.parse_activity(_text(row[-2]), asked_at)
+            self._problems = keeper_report.parse(_text(row[-1]))
+        elif len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
         status = _status(row[23])
-        return Sample(
+        sample = Sample(
             self._name,
             asked_at,
             answered_at,
@@ -190,7 +217,13 @@ class Reader:
             _text(row[30]),
             _text(row[31]),
             int(row[32] or 0) / 1e6,
+            refused=sum(int(status.get(name, 0)) for name in _REFUSALS) if status else None,
+            activity=self._activity,
+            keeper_problems=self._problems,
         )
+        overdue = sample.clock - sample.beat_written_at > DETAILS_EVERY_IN_TROUBLE
+        self._in_trouble = sample.writable and (overdue or not sample.keeper_ok or bool(sample.routing_problem))
+        return sample
 
     def _of_witness(self, text: str, asked_at: float, answered_at: float) -> Sample:
         try:

@@ -8,9 +8,10 @@ The failover is the same as the module's: same procedure, failover journal and l
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 import time
-from typing import Any, Callable, Mapping, Optional, Protocol
+from typing import Any, Callable, Mapping, Optional, Protocol, Sequence
 
 from ..errors import HaError
 from ..failover.plan import EMERGENCY, PLANNED, Request
@@ -24,6 +25,7 @@ from .history import HOOK_FAILED, MANAGER, History
 from .policy import (
     AUTOMATIC,
     FAILED,
+    FAILOVER,
     LOCK_CODES,
     PROMOTED,
     REFUSED,
@@ -33,6 +35,7 @@ from .policy import (
     WOULD_ACT,
     YIELDED,
 )
+from .state_disk import QueuedJournal
 
 BEFORE, AFTER = "before", "after"
 _LONGEST_PAUSE = 60.0
@@ -66,6 +69,7 @@ def run_failover(
         run_id=run_id,
         silent=silent,
         sessions=sessions,
+        open_journal=functools.partial(QueuedJournal, urgent=request.mode == EMERGENCY),
     )
 
 
@@ -76,7 +80,8 @@ class Cause:
     ``quiet``: see ``failover.plan.Request``. ``term``: the current term. ``silent``: the primary is unreachable, so the
     failover does not wait for it. ``cut``: it is reachable, but partitioned from its replicas.
     ``unreachable``: the members that failed their last polls. ``round_trip``: the slowest answer to the last poll.
-    ``committed``: the last ``gtid_executed`` seen on the primary.
+    ``committed``: the last ``gtid_executed`` seen on the primary. ``moves``: the modes in which to replace it although
+    it is alive, tried in turn. ``unfit``: the replicas that could not serve clients.
     """
 
     verdict: str = ""
@@ -90,6 +95,8 @@ class Cause:
     unreachable: tuple[str, ...] = ()
     round_trip: float = 0.0
     committed: str = ""
+    moves: tuple[str, ...] = ()
+    unfit: tuple[str, ...] = ()
 
 
 def request_for(config: ClusterConfig, cause: Cause) -> Request:
@@ -105,7 +112,21 @@ def request_for(config: ClusterConfig, cause: Cause) -> Request:
         unreachable=cause.unreachable,
         stay_in_city=config.other_city == APPROVE,
         committed=cause.committed,
+        unfit=cause.unfit,
     )
+
+
+def _requests_for_stall(config: ClusterConfig, cause: Cause) -> list[Request]:
+    """Build the requests that move a live primary, and only to a replica that can do better."""
+    electable = config.electable(cause.old_primary) - set(cause.unfit)
+    request = dataclasses.replace(
+        request_for(config, cause),
+        replace_primary=cause.old_primary,
+        never=tuple(m.name for m in config.members if m.name not in electable),
+        block_budget=config.block_budget,
+        switchover_timeout=config.switchover_timeout,
+    )
+    return [dataclasses.replace(request, mode=mode) for mode in cause.moves]
 
 
 def entry(config: ClusterConfig, cause: Cause, trigger: str, outcome: str, at: float) -> dict[str, Any]:
@@ -169,10 +190,10 @@ class Recovery:
 
         :param last_good: when (epoch) the primary was last seen healthy, for ``outage_ms``.
         """
-        request = request_for(self._config, cause)
+        requests = _requests_for_stall(self._config, cause) or [request_for(self._config, cause)]
         silent = cause.old_primary if cause.silent else ""
         try:
-            self._run(entry(self._config, cause, AUTOMATIC, RUNNING, self._wall()), request, silent, last_good)
+            self._run(entry(self._config, cause, AUTOMATIC, RUNNING, self._wall()), requests, silent, last_good)
         except HaError:
             return self._entry
         return self._entry
@@ -191,9 +212,23 @@ class Recovery:
             stall_timeout=self._config.stall_timeout,
             deadline=self._config.effect_deadline,
             never=self._config.never,
+            replace_primary=cause.old_primary if cause.moves else "",
+            unfit=cause.unfit,
         )
         requested = dataclasses.replace(cause, reasons=(f"requested by {by}",))
-        self._run(entry(self._config, requested, SWITCHOVER, RUNNING, self._wall()), request, "", None)
+        self._run(entry(self._config, requested, SWITCHOVER, RUNNING, self._wall()), [request], "", None)
+        return self._entry
+
+    def failover(self, to: str, by: str, cause: Cause) -> Mapping[str, Any]:
+        """Replace the primary for an operator, whether it is alive or not.
+
+        :raises HaError: as for ``switchover``.
+        """
+        request = dataclasses.replace(
+            request_for(self._config, cause), primary=to, replace_primary=cause.old_primary, stay_in_city=False
+        )
+        requested = dataclasses.replace(cause, reasons=(f"requested by {by}",))
+        self._run(entry(self._config, requested, FAILOVER, RUNNING, self._wall()), [request], "", None)
         return self._entry
 
     def record_election(
@@ -221,7 +256,7 @@ class Recovery:
         """Take over an entry that is already in the history, so that its after hooks can run."""
         self._entry = dict(recorded)
 
-    def _run(self, begun: dict[str, Any], request: Request, silent: str, last_good: Optional[float]) -> None:
+    def _run(self, begun: dict[str, Any], requests: Sequence[Request], silent: str, last_good: Optional[float]) -> None:
         self._entry = begun
         try:
             self._history.begin(begun)
@@ -231,13 +266,25 @@ class Recovery:
             raise
         try:
             self._before()
-            report = self._do(self._config, request, self._journal_directory, begun["run_id"], silent)
+            report = self._try_in_turn(requests, silent)
         except HaError as error:
             refused = isinstance(error, Refused) or error.code == HOOK_FAILED
             yielded = error.code in LOCK_CODES
             self._end(**failure(error, REFUSED if refused else YIELDED if yielded else FAILED))
             raise
         self._end(**_success(report, last_good))
+
+    def _try_in_turn(self, requests: Sequence[Request], silent: str) -> Report:
+        """Run the first request that succeeds. Each has its own journal, and first undoes what the last one left."""
+        try:
+            return self._do(self._config, requests[0], self._journal_directory, self._entry["run_id"], silent)
+        except HaError as error:
+            if len(requests) == 1 or error.code in LOCK_CODES:
+                raise
+            reasons = [*self._entry["reasons"], f"a switchover was not possible: {error.message}"]
+        self._entry.update(run_id=new_run_id(), reasons=reasons)
+        self._history.note(self._entry["id"], run_id=self._entry["run_id"], reasons=reasons)
+        return self._try_in_turn(requests[1:], silent)
 
     def _end(self, **values: Any) -> None:
         values["ended_at"] = self._wall()

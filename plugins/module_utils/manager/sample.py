@@ -9,7 +9,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
+from ..server.keeper_report import Problem
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, ON, TLS_FAILED, TermRow, WitnessTail
+from ..server.write_stall import Activity
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +35,8 @@ class Sample:
       read-only server. ``purged``: ``gtid_purged`` of a writable one.
     * ``commit_delay``: ``binlog_group_commit_sync_delay`` in seconds, which flow control raises.
     * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
+    * ``refused``: the connections that a primary has refused so far for lack of resources.
+    * ``activity``, ``keeper_problems``: from the last detailed poll. The latter is None if no keeper reported.
     """
 
     name: str
@@ -72,6 +76,18 @@ class Sample:
     applied: str = ""
     commit_delay: float = 0.0
     witness: Optional[WitnessTail] = None
+    refused: Optional[int] = None
+    activity: Optional[Activity] = None
+    keeper_problems: Optional[tuple[Problem, ...]] = None
+
+    @property
+    def keeper_runs(self) -> bool:
+        return self.keeper_ok or self.keeper_problems is not None
+
+    @property
+    def routing_problem(self) -> str:
+        """Return why, according to its keeper, clients could not reach this server as the primary."""
+        return next((each.message for each in self.keeper_problems or () if each.blocks_writes), "")
 
     @property
     def progress(self) -> tuple[str, int, str, str, int]:

@@ -21,6 +21,7 @@ from .api import Api
 from .config import Config
 from .failover_connections import FailoverConnections
 from .history import History
+from .proxies import Proxies
 from .ui import http
 from .watch import Log, Manager
 from .withdrawals import read_from_primary
@@ -114,7 +115,14 @@ def run(path: str, settings: Config, serve: Serve) -> None:
     _raise_open_file_limit()
     history = History(settings.state_directory)
     try:
-        manager = Manager(settings, history, log, kept=FailoverConnections(), withdrawn=read_from_primary)
+        manager = Manager(
+            settings,
+            history,
+            log,
+            kept=FailoverConnections(),
+            withdrawn=read_from_primary,
+            proxies=Proxies(os.path.dirname(path)),
+        )
         reloader = Reloader(path, settings, manager, log)
 
         def on_reload(_number: int, _frame: Any) -> None:

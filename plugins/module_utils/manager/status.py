@@ -8,7 +8,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..server import host_report
 from ..server.state import Member, Observation, TermRow
-from . import readiness
+from . import readiness, stall_status
 from .config import ClusterConfig
 from .failover_dry_run import simulate_failover
 from .full_check import FullCheck
@@ -31,6 +31,7 @@ def cluster_status(
     survey: Optional[FullCheck] = None,
     backups: Optional[Mapping[str, Any]] = None,
     withdrawals: Sequence[Mapping[str, Any]] = (),
+    risks: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Build a cluster's entry of ``api.status()``. ``now`` (epoch) and ``monotonic`` are the same moment.
 
@@ -38,6 +39,7 @@ def cluster_status(
     :param survey: the result of the last full check.
     :param backups: the backup host's response.
     :param withdrawals: the withdrawn proofs whose loss no operator has accepted yet.
+    :param risks: the manager's own problems.
     """
     term = view.watched.term
     acting = view.decision.action
@@ -63,8 +65,8 @@ def cluster_status(
         "maintenance": _maintenance(view.config, now),
         "heard_by": view.verdict.evidence.get("heard_by"),
         "cooldown_until": cooldown(view.config.rules, attempts),
-        "writes": _writes(view, survey),
-        "failover": _failover(view, after_death, survey),
+        "writes": _with_stall(_writes(view, survey), view, stall_status.describe(view, now, monotonic)),
+        "failover": _failover(view, after_death, survey, [*risks, *stall_status.risks(view)]),
         "members": {
             m.name: {
                 **_member(view, m.name, now, monotonic),
@@ -153,7 +155,21 @@ def _writes(view: View, survey: Optional[FullCheck]) -> dict[str, Any]:
     }
 
 
-def _failover(view: View, after_death: Optional[Decision], survey: Optional[FullCheck]) -> dict[str, Any]:
+def _with_stall(writes: Mapping[str, Any], view: View, stall: Optional[Mapping[str, Any]]) -> dict[str, Any]:
+    """Add the stall. It is an outage also while the heartbeat commits, or the manager cannot query the primary."""
+    found, symptom = {**writes, "stall": stall}, view.stall.symptom
+    if not (stall and symptom and symptom.total) or writes["state"] in readiness.UNAVAILABLE:
+        return found
+    if view.stall.cuts_clients_off:
+        since = stall["since"]
+        return {**found, "state": readiness.CLOSED, "since": since, "wake_at": since, "unreachable": [symptom.cause]}
+    wake_at = stall["since"] + view.config.wake_after
+    return {**found, "state": readiness.WAITING, "since": stall["since"], "wake_at": wake_at}
+
+
+def _failover(
+    view: View, after_death: Optional[Decision], survey: Optional[FullCheck], risks: Sequence[str]
+) -> dict[str, Any]:
     """Return the failover readiness from the current polls and the last full check."""
     obstacles = readiness.obstacles(view.watched, view.verdict, view.config.lower_k)
     term = view.watched.term
@@ -164,7 +180,7 @@ def _failover(view: View, after_death: Optional[Decision], survey: Optional[Full
         "possible": not (obstacles or found) if sure else None,
         "obstacles": [*obstacles, *found],
         "held_by": list(after_death.reasons) if isinstance(after_death, Hold) else [],
-        "risks": list(known.risks) if known is not None else [],
+        "risks": [*(known.risks if known is not None else ()), *risks],
         "next_step": " ".join(dict.fromkeys(r.next_step for r in known.reasons)) if known is not None and found else "",
         "looked_at": survey.at if survey is not None else None,
         **view.estimate.as_status(view.config.max_failover_lag),

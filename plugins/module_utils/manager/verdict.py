@@ -42,7 +42,7 @@ DEAD_OR_ISOLATED = "dead_or_isolated"
 """The primary is unreachable, and its semi-sync replicas have received nothing for too long: dead, hung or isolated."""
 CONTROLLER_CUT = "controller_cut"
 """The manager is partitioned: it cannot reach the primary, but a semi-sync replica receives from it, or too few members
-are reachable. Never acted on.
+are reachable. Not acted on while commits arrive.
 """
 REPLICATION_CUT = "replication_cut"
 """The primary is reachable, but its commits are blocked and too few semi-sync replicas can reach it, for longer than
@@ -51,13 +51,25 @@ the policy allows.
 DISK_FULL = "disk_full"
 """The primary is reachable, its binlog waits for disk space, and enough semi-sync replicas are connected to fence it.
 """
+WRITES_STALLED = "writes_stalled"
+"""The primary is alive, but clients cannot commit, and a move could help: see ``write_stall.py``."""
 DEGRADED = "degraded"
 """The primary is reachable, but read-only, not using semi-sync, or blocked waiting for acknowledgements."""
 UNKNOWN = "unknown"
 """There is not enough evidence yet."""
 
-VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
-ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL)
+VERDICTS = (
+    HEALTHY,
+    DEAD,
+    DEAD_OR_ISOLATED,
+    CONTROLLER_CUT,
+    REPLICATION_CUT,
+    DISK_FULL,
+    WRITES_STALLED,
+    DEGRADED,
+    UNKNOWN,
+)
+ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL, WRITES_STALLED)
 """The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
 BUSY_MISSES = 2
 """The number of consecutive polls that a server may miss merely because it is busy."""
@@ -201,6 +213,7 @@ class Verdict:
     * ``poll_again``: seconds until an extra poll that cannot wait for the next tick, or None.
     * ``primary``: a member's name, or empty. ``suspected``: see ``ClusterState``.
     * ``closed``: the primary is reachable but not writable. ``turned``: an unfinished failover caused that.
+    * ``stalled``: the primary is due to be moved because clients cannot commit.
     """
 
     verdict: str
@@ -213,6 +226,7 @@ class Verdict:
     notes: tuple[str, ...] = ()
     closed: bool = False
     turned: bool = False
+    stalled: bool = False
 
 
 # --- state -----------------------------------------------------------------------------------------------------------
@@ -444,8 +458,8 @@ def _judge_reachable(
         reason = f"the disk of {name} is full: commits blocked for {still:.1f} s; {', '.join(reached)} still connected"
         return _judge_persistent(watched, timing, cut, what, reason, still, evidence)
     if len(reached) >= term.k:
-        why = _blocking_cause(sample, taking)
-        return Verdict(DEGRADED, (f"commits on {name} have been blocked for {still:.1f} s: {why}",), evidence=evidence)
+        large = f": {', '.join(taking)} are receiving a large transaction" if taking else ""
+        return Verdict(DEGRADED, (f"commits on {name} have been blocked for {still:.1f} s{large}",), evidence=evidence)
     waits = f"commits on {name} need {term.k} acknowledgements, but {len(reached)} semi-sync replicas are receiving"
     if len(cut_off) < required:
         away = [m.name for m in term.acknowledgers if m.name not in reached]
@@ -471,20 +485,6 @@ def _judge_persistent(
     if watched.suspected != what:
         return Verdict(DEGRADED, (reason,), evidence=evidence, poll_again=timing.confirm, suspected=what)
     return Verdict(what, (reason,), evidence=evidence, suspected=what)
-
-
-def _blocking_cause(sample: Sample, taking: list[str]) -> str:
-    """Describe why commits are blocked on a primary that has enough semi-sync replicas connected."""
-    if taking or sample.sending:
-        return f"{', '.join(taking) or 'its replicas'} are receiving a large transaction, which blocks other commits"
-    if sample.waits in _IN_COMMIT:
-        return "a large transaction is being written to its binlog and blocks other commits, or its disk hangs"
-    if sample.waits:
-        return f"its heartbeat session is in the state {sample.waits!r}"
-    return "its disk is full, its file system is read-only, or its keeper is not running"
-
-
-_IN_COMMIT = ("waiting for handler commit", "Waiting for Binlog Group Commit ticket")
 
 
 def _receives_large(mark: MemberState, term: TermRow, timing: Timing, primary: Sample) -> bool:

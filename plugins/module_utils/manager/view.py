@@ -10,6 +10,7 @@ from .failover_time import Estimate
 from .policy import Decision
 from .readiness import WriteState
 from .verdict import ClusterState, Verdict
+from .write_stall import Stall
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,3 +28,4 @@ class View:
     updated_at: float
     outlook: WriteState = WriteState()
     estimate: Estimate = dataclasses.field(default_factory=Estimate)
+    stall: Stall = dataclasses.field(default_factory=Stall)

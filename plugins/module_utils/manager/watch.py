@@ -23,13 +23,14 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..failover.interrupted import InterruptedRuns
+from ..failover.plan import PLANNED
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
 from ..service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
 from ..version import VERSION
-from . import auto_repair, failover_time, policy, readiness, restarts, throttle, verdict
+from . import auto_repair, failover_time, policy, readiness, restarts, throttle, verdict, write_stall
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
@@ -39,6 +40,7 @@ from .groups import Groups, explained
 from .history import MANAGER, History
 from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, run_operation
 from .policy import Act, NoAction, Situation
+from .proxies import Proxies
 from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
 from .repointer import Repointer
 from .sample import Sample
@@ -84,6 +86,9 @@ class _Cluster:
         self.last_asked = -1.0
         self.good_at: Optional[float] = None
         self.check_refusals = True
+        self.commits = False
+        """Its primary is healthy, though clients may not reach it."""
+        self.stall_ended: Optional[tuple[int, float]] = None
         self.restarts = restarts.Restarts()
         self.resume: Optional[Mapping[str, Any]] = None
         self.journals_at = -math.inf
@@ -105,7 +110,7 @@ class Manager:
 
     ``run`` loops until ``stop``; ``reload`` applies a new configuration. Tests can replace the failover and maintenance
     functions, ``links`` and the clocks. With ``kept``, failovers run on its connections. With ``withdrawn``, it reports
-    the withdrawn proofs which that function reads.
+    the withdrawn proofs which that function reads. With ``proxies``, it knows what the HAProxy hosts can reach.
     """
 
     def __init__(
@@ -122,6 +127,7 @@ class Manager:
         survey: RunCheck = run_full_check,
         backups: Optional[Backups] = None,
         withdrawn: Optional[Read] = None,
+        proxies: Optional[Proxies] = None,
         clock: Callable[[], float] = time.monotonic,
         wall: Callable[[], float] = time.time,
     ) -> None:
@@ -132,6 +138,7 @@ class Manager:
         self._wall = wall
         self._do = kept.fail_over if kept else do
         self._kept = kept
+        self._proxies = proxies
         self._maintain = maintain
         self._is_due = is_due
         self._links = links or Links(clock=clock)
@@ -231,6 +238,8 @@ class Manager:
         self._surveys.close()
         self._repointer.close()
         self._backups.close()
+        if self._proxies:
+            self._proxies.close()
         self._links.close()
         while self._ended:
             self._on_ended(*self._ended.pop(0))
@@ -245,6 +254,8 @@ class Manager:
             self._log(INFO, f"{name}: no longer monitored")
             self._surveys.forget(name)
             self._backups.forget(name)
+            if self._proxies:
+                self._proxies.forget(name)
             if self._kept:
                 self._kept.forget(name)
         clusters = {}
@@ -300,9 +311,12 @@ class Manager:
         if watched.term is not None and watched.term is not cluster.view.watched.term:
             # A restore is an operator's answer to whatever happened on the earlier timelines.
             self._history.acknowledge_before(config.name, first_term_of_timeline(watched.term.term), RESTORE)
-        found = verdict.judge(watched, timing, config.cut)
-        watched = verdict.store_suspicion(watched, found)
+        detected = verdict.judge(watched, timing, config.cut)
+        watched = verdict.store_suspicion(watched, detected)
         now = self._wall()
+        stall = self._assess_stall(cluster, watched, detected, now)
+        found = write_stall.amend(detected, stall)
+        cluster.commits = detected.verdict == verdict.HEALTHY
         if found.verdict == verdict.HEALTHY:
             cluster.good_at = now
             if cluster.check_refusals:
@@ -312,7 +326,7 @@ class Manager:
                 done.add_done_callback(self._on_task_done)
         cluster.restarts = restarts.update(cluster.restarts, watched.term, tick.answers, found.primary, now)
         decision = self._decide(cluster, found, watched, now)
-        self._publish(cluster, watched, found, decision, now)
+        self._publish(cluster, watched, found, decision, stall, now)
         if found.poll_again is not None:
             self._schedule_poll(cluster, ended.asked_at + found.poll_again)
         # A partitioned manager must not act, and resuming can wait.
@@ -321,18 +335,36 @@ class Manager:
         elif isinstance(decision, Act):
             self._act(cluster, decision, watched, found, now)
         else:
-            self._check_journals(cluster, found, now)
-            self._check_repairs(cluster, found, tick, now)
-            self._check_closed_primary(cluster, found, tick, now)
-            self._check_sources(cluster, found, tick, now)
+            # A stall does not stop the repairs: one of them may end it.
+            self._check_journals(cluster, detected, now)
+            self._check_repairs(cluster, detected, tick, now)
+            self._check_closed_primary(cluster, detected, tick, now)
+            self._check_sources(cluster, detected, tick, now)
             self._surveys.tick(cluster.view)
             if self._withdrawals and (query := self._withdrawals.tick(cluster.view)):
                 query.add_done_callback(self._on_task_done)
             if self._kept and not self._is_claimed(config.name) and not self._config.dry_run:
                 self._kept.tick(config, [name for name, answer in tick.answers.items() if isinstance(answer, Sample)])
 
+    def _assess_stall(self, cluster: _Cluster, watched: ClusterState, found: Verdict, now: float) -> write_stall.Stall:
+        config, before = cluster.config, cluster.view.stall
+        if self._proxies:
+            self._proxies.tick(config)
+        stall = write_stall.assess(
+            before, watched, found, config, self._proxies.of(config.name) if self._proxies else ()
+        )
+        if stall.term > before.term and before.was_nearly_due:
+            cluster.stall_ended = (before.term, now)
+        return stall
+
     def _publish(
-        self, cluster: _Cluster, watched: ClusterState, found: Verdict, decision: policy.Decision, now: float
+        self,
+        cluster: _Cluster,
+        watched: ClusterState,
+        found: Verdict,
+        decision: policy.Decision,
+        stall: write_stall.Stall,
+        now: float,
     ) -> None:
         before = cluster.view
         changed = before.verdict.verdict != found.verdict
@@ -340,7 +372,7 @@ class Manager:
         seen = readiness.update_write_state(before.outlook, watched, found, cluster.config.timing, now)
         candidates, limit = cluster.config.electable(found.primary), cluster.config.max_failover_lag
         estimate = failover_time.of_semi_sync(before.estimate, watched, found.primary, candidates, limit, now)
-        cluster.view = View(cluster.config, watched, found, decision, since, now, seen, estimate)
+        cluster.view = View(cluster.config, watched, found, decision, since, now, seen, estimate, stall)
         if changed:
             level = INFO if found.verdict == verdict.HEALTHY else WARNING
             because = f": {'; '.join(found.reasons)}" if found.reasons else ""
@@ -357,7 +389,7 @@ class Manager:
         if quiet and not self._is_claimed(cluster.config.name):
             return NoAction()
         situation = self._situation(cluster, watched)
-        if found.verdict in policy.DEATHS:
+        if found.verdict in policy.DEATHS or found.stalled:
             situation = dataclasses.replace(situation, running=cluster.config.name in self._running)
         return policy.decide(found, cluster.config.rules, situation, now)
 
@@ -374,6 +406,7 @@ class Manager:
             healthy_at=cluster.good_at or 0.0,
             returned_at=cluster.restarts.returned_at,
             booting_since=cluster.restarts.booting_since,
+            stall_ended=cluster.stall_ended,
         )
 
     def _act(self, cluster: _Cluster, act: Act, watched: ClusterState, found: Verdict, now: float) -> None:
@@ -392,6 +425,8 @@ class Manager:
             unreachable=tuple(name for name, mark in watched.marks.items() if mark.misses >= 2),
             round_trip=verdict.slowest_answer(watched),
             committed=watched.committed,
+            moves=cluster.view.stall.moves,
+            unfit=tuple(cluster.view.stall.unfit),
         )
         if act.dry_run:
             try:
@@ -513,11 +548,7 @@ class Manager:
             why = self._is_due(cluster.config, asked.request)
         except HaError as error:
             why = str(error)
-        if (
-            why
-            or cluster.view.verdict.verdict != verdict.HEALTHY
-            or not self._claim(cluster.config.name, self._operating)
-        ):
+        if why or not cluster.commits or not self._claim(cluster.config.name, self._operating):
             return why
         return self._run_automatic(cluster, asked, lambda _config, _request: "")
 
@@ -587,11 +618,15 @@ class Manager:
 
     def _begin(self, cluster: _Cluster, cause: Cause) -> None:
         config = cluster.config
-        if not self._claim(config.name, self._running, urgent=cause.verdict in policy.DEATHS):
+        if not self._claim(config.name, self._running, urgent=cause.verdict in policy.DEATHS or bool(cause.moves)):
             return
         self._log(WARNING, f"{config.name}: failing over from {cause.old_primary} ({cause.verdict})")
         recovery = self._recovery(config)
-        future = self._recoveries.submit(recovery.automatic, cause, cluster.good_at)
+        stall = cluster.view.stall
+        last_good = cluster.good_at
+        if cause.moves and stall.symptom:
+            last_good = self._wall() - stall.lasted if stall.symptom.total else None
+        future = self._recoveries.submit(recovery.automatic, cause, last_good)
 
         def on_done(done: concurrent.futures.Future[Mapping[str, Any]]) -> None:
             self._ended.append((config.name, done))
@@ -710,6 +745,7 @@ class Manager:
             survey=self._surveys.of(name),
             backups=known.as_json() if known is not None else None,
             withdrawals=self._history.open_withdrawals(name),
+            risks=[f"the disk of {self._history.path} hangs"] if self._history.hangs else [],
         )
 
     def throttle(self, cluster: str) -> Mapping[str, Any]:
@@ -740,12 +776,22 @@ class Manager:
         return entry
 
     def switchover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+        with self._requested(cluster, f"switchover to {to}, requested by {by}") as (recovery, cause):
+            return recovery.switchover(to, by, cause)
+
+    def failover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+        with self._requested(cluster, f"failover to {to}, requested by {by}", urgent=True) as (recovery, cause):
+            return recovery.failover(to, by, cause)
+
+    @contextlib.contextmanager
+    def _requested(self, cluster: str, what: str, *, urgent: bool = False) -> Iterator[tuple[Recovery, Cause]]:
+        """Claim the cluster for an operator who moves its primary, and run the hooks afterwards."""
         known = self._cluster(cluster)
         recovery = self._recovery(known.config)
-        with self._exclusive(known, self._running) as cause:
-            self._log(WARNING, f"{cluster}: switchover to {to}, requested by {by}")
+        with self._exclusive(known, self._running, urgent=urgent) as cause:
+            self._log(WARNING, f"{cluster}: {what}")
             try:
-                return recovery.switchover(to, by, cause)
+                yield recovery, cause
             finally:
                 self._submit_hooks(recovery)
 
@@ -765,13 +811,13 @@ class Manager:
             return Maintenance(known.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
 
     @contextlib.contextmanager
-    def _exclusive(self, cluster: _Cluster, claims: set[str]) -> Iterator[Cause]:
+    def _exclusive(self, cluster: _Cluster, claims: set[str], *, urgent: bool = False) -> Iterator[Cause]:
         """Claim the cluster for an operator's request, and yield its current state as the cause.
 
         :raises HaError: ``recovery_running``.
         """
         name = cluster.config.name
-        if not self._claim(name, claims):
+        if not self._claim(name, claims, urgent=urgent):
             raise HaError(
                 "recovery_running",
                 f"a recovery of {name} is running",
@@ -781,6 +827,9 @@ class Manager:
             watched, verdict_now = cluster.view.watched, cluster.view.verdict
             yield Cause(
                 verdict=verdict_now.verdict,
+                committed=watched.committed,
+                moves=(PLANNED,) if cluster.view.stall.cuts_clients_off else (),
+                unfit=tuple(cluster.view.stall.unfit),
                 old_primary=verdict_now.primary,
                 old_primary_uuid=verdict_now.primary_uuid,
                 term=watched.term.term if watched.term else 0,

@@ -29,6 +29,8 @@ SLOWEST_SYNC = 20e6
 """Bytes per second that a working disk syncs at least. No counter moves during the sync of a large transaction."""
 LARGE_TRANSACTION = 64e6
 """Bytes of binlog from which that sync gets extra time."""
+LEAST_STEPS = 50
+"""Row and file operations between two samples that count as progress. An ordinary commit on a slow disk has fewer."""
 
 IN_COMMIT = ("waiting for handler commit", "Waiting for Binlog Group Commit ticket")
 _WRITE_STATEMENTS = "^statement/sql/(insert|update|delete|replace|load|commit|xa_|call)"
@@ -68,7 +70,7 @@ COUNTERS = f"JSON_OBJECT({_COUNTERS})"
 ACTIVITY = f"""JSON_OBJECT({_COUNTERS}, 'lock', ({_LOCK}), 'writers', ({_WRITERS}),
     'data_writes', (SELECT SUM(COUNT_WRITE) FROM {_FILES}
         WHERE EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file', 'wait/io/file/innodb/innodb_temp_file')))"""
-"""SQL expression for ``parse_activity``, for a server whose heartbeat is overdue."""
+"""SQL expression for ``parse_activity``, for a primary."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -149,14 +151,14 @@ def deliberate_lock(activity: Optional[Activity], heartbeat_state: str) -> str:
 
 
 def progress(before: Activity, after: Activity) -> str:
-    """Describe a large transaction or DDL that has made progress between two samples of one stall, or return "".
+    """Describe a large transaction or DDL that has made progress between two samples, or return "".
 
     Sessions that join the queue are no progress, nor are readers or InnoDB's background writes.
     """
     for key, writer in after.writers.items():
         earlier = before.writers.get(key)
-        # InnoDB's own threads build an index.
-        if earlier and (writer.steps > earlier.steps or (writer.ddl and after.data_writes > before.data_writes)):
+        by_innodb = after.data_writes - before.data_writes if writer.ddl else 0  # its own threads build an index
+        if earlier and writer.steps - earlier.steps + by_innodb >= LEAST_STEPS:
             return f"{'DDL' if writer.ddl else 'a large transaction'} in {writer.session} is making progress"
     return ""
 

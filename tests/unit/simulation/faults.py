@@ -178,6 +178,20 @@ class Faults:
         server.disk_full = not server.is_witness
         return lambda: setattr(server, "disk_full", False)
 
+    def hang_disk(self, fault: Fault) -> End:
+        server = self._world.servers[fault.target]
+        server.disk_full = server.disk_hangs = not server.is_witness
+
+        def thaw() -> None:
+            server.disk_full = server.disk_hangs = False
+
+        return thaw
+
+    def stop_keeper(self, fault: Fault) -> End:
+        server = self._world.servers[fault.target]
+        server.keeper_runs, server.published = False, None
+        return lambda: setattr(server, "keeper_runs", True)
+
     def lose_disk(self, fault: Fault) -> End:
         """Power off a host, which returns as a new, empty server. If it is still needed, its disk is rescued."""
         server, power_on = self._world.servers[fault.target], self.power_off(dataclasses.replace(fault, value="host"))
@@ -260,6 +274,9 @@ class Faults:
 
     def switch_over(self, fault: Fault) -> None:
         self._operator.switch_over(fault.target)
+
+    def replace_primary(self, fault: Fault) -> None:
+        self._operator.fail_over(fault.target)
 
     def take_out(self, fault: Fault) -> None:
         self._operator.operate(TAKE_OUT, fault.target)

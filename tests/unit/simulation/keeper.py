@@ -52,6 +52,9 @@ class Keeper:
 
     def tick(self) -> None:
         server = self._server
+        if not server.keeper_runs:
+            self.holds = False
+            return
         self._checkpoints.tick()
         if not server.read_only:
             self._writable_in_boot = server.boots

@@ -180,6 +180,9 @@ class Server:
         self.receive_lag = self.apply_lag = 0.0
         self.apply_pace = self.applied_at = 0.0
         self.disk_full = False
+        self.disk_hangs = False
+        """With ``disk_full``: nothing says why writes block, and acknowledged commits do not complete either."""
+        self.keeper_runs = True
         self.published: ReceiverCheckpoint | None = None
         self.checkpoint_file: ReceiverCheckpoint | None = None
         self.relay_log_report: RelayLogReport | None = None

@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Callable
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import PLANNED, Request
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import run_operation
@@ -152,11 +152,17 @@ class Operator:
         self._start(f"rebuild {', '.join(names)}", run)
 
     def switch_over(self, to: str) -> None:
+        self._move_primary(f"switchover to {to}", Request(PLANNED, primary=to))
+
+    def fail_over(self, replace_primary: str = "") -> None:
+        self._move_primary(f"failover from {replace_primary}", Request(EMERGENCY, replace_primary=replace_primary))
+
+    def _move_primary(self, what: str, request: Request) -> None:
         def run() -> None:
-            request, journals = Request(PLANNED, primary=to), self._control.journals
+            journals = self._control.journals
             fail_over(self._servers, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
 
-        self._start_repeatable(f"switchover to {to}", run)
+        self._start_repeatable(what, run)
 
     def operate(self, operation: str, name: str) -> None:
         request = member_operations.Request(operation, name)

@@ -41,7 +41,7 @@ def state(world: World, server: Server, name: str) -> ServerState:
         offline_mode=server.offline,
         uptime=int(clock.wall()) - int(server.started_at),
         clock=clock.wall(),
-        receiver=_receiver(channel, server.disk_full) if channel else None,
+        receiver=_receiver(channel, reports_no_space(server)) if channel else None,
         applier=Applier(channel.applier, channel.delay, *channel.applier_error) if channel else None,
         channels=("",) if channel else (),
         semi_sync=SemiSync(
@@ -67,6 +67,16 @@ def state(world: World, server: Server, name: str) -> ServerState:
         out_of_band_heartbeats=tuple(server.out_of_band.values()),
     )
     return receiver_checkpoint.with_checkpoint(found, server.published) if server.published else found
+
+
+def reports_no_space(server: Server) -> bool:
+    return server.disk_full and not server.disk_hangs
+
+
+def _heartbeat_state(server: Server) -> str:
+    if any(each.heartbeat for each in server.data.waiting):
+        return "Waiting for semi-sync ACK from replica"
+    return "waiting for handler commit" if server.disk_full and server.serves and server.keeper_runs else ""
 
 
 def _receiver(channel: Channel, disk_full: bool) -> Receiver:
@@ -151,8 +161,9 @@ def sample(world: World, server: Server) -> Sample:
         source_enabled=server.source_enabled,
         wait_count=server.wait_count,
         replica_enabled=server.replica_enabled or server.acknowledges,
-        keeper_ok=True,
-        no_space=server.disk_full and (server.serves or (channel is not None and channel.receiver == ON)),
+        keeper_ok=server.keeper_runs,
+        waits=_heartbeat_state(server),
+        no_space=reports_no_space(server) and (server.serves or (channel is not None and channel.receiver == ON)),
         executed=str(gtid_set(server.data.executed)) if server.serves else "",
         **more,
     )

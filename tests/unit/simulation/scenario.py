@@ -139,6 +139,10 @@ WITH_DEAD_ENDS = 3_000_000
 """The first seed of the scenarios that begin with one of ``DEAD_ENDS``."""
 DEAD_ENDS = ("expire_binlogs", "lose_other_disks")
 """Faults after which only one server can be a source."""
+WITH_STALLS = 4_000_000
+"""The first seed of the scenarios with one of ``STALLS``. Every fourth has witnesses."""
+STALLS = ("hang_disk", "hang_disk", "stop_keeper", "replace_primary")
+"""Faults after which a live primary is replaced."""
 
 
 def as_witness(member: Member) -> Member:
@@ -147,6 +151,9 @@ def as_witness(member: Member) -> Member:
 
 def generate(seed: int) -> Scenario:
     scenario = _generate(seed)
+    if seed >= WITH_STALLS:
+        chance = random.Random(-seed)
+        return _with_stall(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)
     if seed >= WITH_DEAD_ENDS:
         chance = random.Random(-seed)
         scenario = scenario if seed % 4 else _with_witnesses(scenario, chance)
@@ -157,6 +164,17 @@ def generate(seed: int) -> Scenario:
         chance = random.Random(-seed)
         return _with_disk_faults(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)
     return scenario if seed < WITH_WITNESSES else _with_witnesses(scenario, random.Random(-seed))
+
+
+def _with_stall(scenario: Scenario, chance: random.Random) -> Scenario:
+    """Keep up to three faults, and add a stall. It may end, or the next fault may strike, during the move."""
+    kind, faults = chance.choice(STALLS), list(scenario.faults[:3])
+    target = PRIMARY if chance.random() < 0.8 else chance.choice(scenario.members).name
+    lasts, place = chance.choice((6, round(chance.uniform(9.5, 11), 2), 14, 25)), chance.randint(0, len(faults))
+    if place < len(faults) and faults[place].at_change:
+        faults[place] = dataclasses.replace(faults[place], after=12.0)
+    faults.insert(place, Fault(kind, target, lasts=0.0 if kind == "replace_primary" else lasts))
+    return dataclasses.replace(scenario, faults=tuple(faults))
 
 
 def _with_disk_faults(scenario: Scenario, chance: random.Random) -> Scenario:

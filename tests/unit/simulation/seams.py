@@ -22,6 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import state_disk
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     compare,
     config,
@@ -173,7 +174,9 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(differing_tables.read, lambda c: set())
     yield from query(client_sessions.long_transactions, lambda c: [])
     yield from query(client_sessions.clients, lambda c: [])
-    yield from query(disk_full.binlog_waits_for_space, lambda c: c.server.disk_full and c.server.serves)
+    yield from query(
+        disk_full.binlog_waits_for_space, lambda c: readings.reports_no_space(c.server) and c.server.serves
+    )
     yield from query(keeper_report.read, lambda c: ())
     yield from query(clone_facts.is_alive, lambda c: False)
     dialect = types.SimpleNamespace(semi_sync_variable=str)
@@ -217,5 +220,6 @@ def _files(world: World, storage: Storage, directory: str) -> Iterator[Change]:
 
     yield journal.Journal, "acquire", acquire_until_killed
     yield journal.Journal, "write", write_at_virtual_time
+    yield state_disk.DiskQueue, "run", lambda self, operation, within=0.0: operation()
     yield os, "fsync", lambda handle: None
     yield os, "fdatasync", lambda handle: None

@@ -168,7 +168,7 @@ class World:
         for server in running:
             if server.dumps:
                 self._end_dumps(server)
-            if server.data.committed < len(server.data.log):
+            if server.data.committed < len(server.data.log) and not server.disk_hangs:
                 self._release(server)
 
     def _end_dumps(self, source: Server) -> None:

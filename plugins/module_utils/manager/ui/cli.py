@@ -22,7 +22,7 @@ from . import backup_status, client, formatting, lag_status, severity, terminal
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
 SWITCHOVER_TIMEOUT_S = 300.0
 PROGRESS_EVERY_S = 2.0
-_SLOW_COMMANDS = ("switchover", "member")
+_SLOW_COMMANDS = ("switchover", "failover", "member")
 _USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "request_invalid")
 
 _EPILOG = """\
@@ -110,10 +110,15 @@ def parser() -> argparse.ArgumentParser:
     command = add("ack", "acknowledge a recovery (an automatic failover), which ends its cooldown")
     command.add_argument("id", metavar="ID")
     _by(command)
-    command = add("switchover", "switch a healthy cluster to a new primary and wait for completion")
-    command.add_argument("cluster", metavar="CLUSTER")
-    command.add_argument("--to", default="auto", metavar="MEMBER", help="the new primary (default: the best candidate)")
-    _by(command)
+    for command in (
+        add("switchover", "switch a healthy cluster to a new primary and wait for completion"),
+        add("failover", "replace the primary, even if it is running, with the zero-loss proof"),
+    ):
+        command.add_argument("cluster", metavar="CLUSTER")
+        command.add_argument(
+            "--to", default="auto", metavar="MEMBER", help="the new primary (default: the best candidate)"
+        )
+        _by(command)
     command = add("member", "take a member out of service, bring it back, or repoint, start or stop its replication")
     command.epilog = f"{_MEMBER_HELP}\n{_EPILOG}"
     command.add_argument(
@@ -241,11 +246,17 @@ class Commands:
         return response, f"{terminal.clean(identity)}: acknowledged by {terminal.clean(self._by())}.\n", DONE
 
     def switchover(self) -> Answer:
+        return self._move_primary("switchover")
+
+    def failover(self) -> Answer:
+        return self._move_primary("failover")
+
+    def _move_primary(self, how: str) -> Answer:
         ended = threading.Event()
         if not getattr(self._options, "json", False):
             threading.Thread(target=self._print_progress, args=(ended,), daemon=True).start()
         try:
-            response = self._change("switchover", {"to": self._options.to})
+            response = self._change(how, {"to": self._options.to})
         finally:
             ended.set()
         done = response.get("outcome") == "promoted"

@@ -327,7 +327,7 @@ def _cluster_page(front: Context, name: str, now: float) -> Reply:
 # --- changing --------------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class ChangeRequest:
-    """The body of a change request: operator, reason, end time (epoch seconds) and switchover target."""
+    """The body of a change request: operator, reason, end time (epoch seconds) and the new primary."""
 
     by: str
     reason: str = ""
@@ -347,6 +347,7 @@ _CHANGES: Mapping[str, Change] = {
     "pause": lambda api, names, params: api.pause("".join(names), params.by, params.reason, params.until),
     "resume": lambda api, names, params: api.resume("".join(names), params.by),
     "switchover": lambda api, names, params: api.switchover(names[0], params.to, params.by),
+    "failover": lambda api, names, params: api.failover(names[0], params.to, params.by),
     "ack": lambda api, names, params: api.acknowledge(names[0], params.by),
     **{name: _maintain(operation) for name, operation in severity.OPERATIONS.items()},
 }
@@ -434,6 +435,7 @@ _ROUTES: Sequence[tuple[tuple[str, ...], Optional[Read], str]] = (
     (("api", "clusters", "*", "pause"), None, "pause"),
     (("api", "clusters", "*", "resume"), None, "resume"),
     (("api", "clusters", "*", "switchover"), None, "switchover"),
+    (("api", "clusters", "*", "failover"), None, "failover"),
     *((("api", "clusters", "*", "members", "*", name), None, name) for name in severity.OPERATIONS),
     (("api", "recoveries", "*", "ack"), None, "ack"),
 )

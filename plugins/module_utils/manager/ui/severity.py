@@ -53,8 +53,13 @@ _VERDICT_TEXT: Mapping[str, str] = {
     "controller_cut": "primary unreachable from this manager",
     "replication_cut": "primary partitioned from its replicas",
     "disk_full": "primary's disk full",
+    "writes_stalled": "clients cannot commit",
     "degraded": "degraded",
     "unknown": "unknown",
+}
+_STALL_TEXT: Mapping[str, str] = {
+    "connections": "the primary refuses connections",
+    "crawl": "the primary's disk is very slow",
 }
 _OUTCOMES: Mapping[str, str] = {
     "running": "in progress",
@@ -286,9 +291,15 @@ def _is_stale(cluster: Fields, now: float) -> bool:
     return (age(cluster.get("updated_at"), now) or 0.0) > STALE_AFTER_S
 
 
+def _stall(cluster: Fields) -> Fields:
+    return mapping(mapping(cluster.get("writes")).get("stall"))
+
+
 def _state(cluster: Fields) -> str:
     """Describe the verdict, with the specific cause of ``degraded`` where it is known."""
     verdict = cluster.get("verdict")
+    if stall := _STALL_TEXT.get(str(_stall(cluster).get("kind"))):
+        return stall
     if verdict not in ("degraded", "healthy"):
         return verdict_text(verdict)
     if mapping(cluster.get("writes")).get("unreachable"):
@@ -311,6 +322,7 @@ def _why(
         stale = format_duration(age(cluster.get("updated_at"), now), coarse=True)
         yield f"The manager has not polled this cluster for {stale}: this status may be stale."
     yield from _write_reasons(cluster, level, now)
+    yield from _stall_reasons(cluster)
     if open_recovery:
         yield recovery_line(open_recovery)
         yield from sentences(open_recovery.get("refusal"))
@@ -348,7 +360,7 @@ def _write_reasons(cluster: Fields, level: str, now: float) -> Iterator[str]:
         return
     if writes(cluster) == readiness.UNSAFE:
         yield "A crash can lose committed transactions: the primary waits for too few semi-sync acknowledgements."
-    yield from (f"{cause}." for cause in sentences(found.get("unreachable")))
+    yield from (f"{cause}." for cause in sentences(found.get("unreachable")) if cause != _stall(cluster).get("cause"))
     large = found.get("large_transaction")
     if large:
         yield f"The semi-sync replicas are receiving transaction {large}; all commits wait until they have it."
@@ -358,6 +370,17 @@ def _write_reasons(cluster: Fields, level: str, now: float) -> Iterator[str]:
             yield "A restarted primary becomes writable automatically once enough semi-sync replicas are connected."
     elif now >= wake_at:
         yield f"Since {utc(found.get('since'))}. It has not recovered automatically."
+
+
+def _stall_reasons(cluster: Fields) -> Iterator[str]:
+    """Yield whether the primary will be moved. The verdict's reasons have the cause."""
+    stall = _stall(cluster)
+    if not stall or cluster.get("verdict") in _LOST:
+        return
+    if stall.get("held_by"):
+        yield f"The primary is not moved: {stall['held_by']}."
+    elif stall.get("limit_s") is None:
+        yield "The primary is not moved: max_write_stall is off."
 
 
 def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
@@ -372,15 +395,16 @@ def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupSta
     """Return the operator's next step for the cluster's current state. The manager itself handles a dead primary."""
     if is_acting(cluster):
         return ""
+    for_stall = str(_stall(cluster).get("next_step") or "")
     if cluster.get("verdict") in _LOST:
-        return _repoint_step(cluster) if cluster.get("verdict") in ALIVE_BUT_BLOCKED else ""
+        return (_repoint_step(cluster) or for_stall) if cluster.get("verdict") in ALIVE_BUT_BLOCKED else ""
+    if for_stall:
+        return for_stall
     found = mapping(cluster.get("writes"))
     steps = {
         readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it makes the primary writable after verifying"
         " that no other server was promoted.",
-        readiness.WAITING: "If semi-sync replicas are missing, bring them back. Otherwise end the session that holds a"
-        " global read lock on the primary (OBJECT_TYPE COMMIT and LOCK_TYPE SHARED in"
-        " performance_schema.metadata_locks), or free disk space there. Never disable semi-sync.",
+        readiness.WAITING: "Bring back the missing semi-sync replicas. Never disable semi-sync.",
         readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site now, then find out who changed semi-sync.",
     }
     if found.get("unreachable"):
@@ -426,7 +450,7 @@ def is_unacknowledged(recovery: Fields) -> bool:
     return (
         bool(recovery)
         and recovery.get("outcome") not in ("running", "yielded", "superseded")
-        and recovery.get("trigger") not in ("switchover", "maintenance", "withdrawal")
+        and recovery.get("trigger") not in ("switchover", "failover", "maintenance", "withdrawal")
         and not recovery.get("acknowledged")
     )
 

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Keep the manager working while the disk of its history or journals hangs.
+
+Each operation runs in a worker thread, in order, and is waited for only briefly. Those that the disk holds up complete
+when it returns. Until then, the manager is like one on another host, which cannot see these files either.
+"""
+
+from __future__ import annotations
+
+import collections
+import concurrent.futures
+import errno
+import functools
+import threading
+from typing import Any, Callable, Mapping, Optional, TypeVar
+
+from ..journal import InterruptedRun, Journal, unwritable
+from ..server.pool import in_background
+
+WRITE_SECONDS = 1.0
+"""Time for one synced write, after which the disk counts as hung."""
+SLOW_SECONDS = 10.0
+"""The same for reading all journals of a cluster, and for anything that a switchover does."""
+
+Result = TypeVar("Result")
+
+
+class DiskHangs(Exception):
+    """The operation has not completed yet. It stays queued."""
+
+
+class DiskQueue:
+    """Runs file operations one after another. Thread-safe. It has a thread only while it has work."""
+
+    def __init__(self) -> None:
+        self.hangs = False
+        self._guard = threading.Lock()
+        self._queue: collections.deque[tuple[Callable[[], Any], concurrent.futures.Future[Any]]] = collections.deque()
+
+    def run(self, operation: Callable[[], Result], within: float = WRITE_SECONDS) -> Result:
+        """Return the operation's result, or raise its error.
+
+        :raises DiskHangs: after ``within`` seconds, or at once while an earlier operation is overdue.
+        """
+        future: concurrent.futures.Future[Result] = concurrent.futures.Future()
+        with self._guard:
+            self._queue.append((operation, future))
+            if len(self._queue) == 1:
+                in_background(self._work, "state-disk")
+        concurrent.futures.wait([future], timeout=0.0 if self.hangs else within)
+        with self._guard:
+            if not future.done():
+                self.hangs = True
+                raise DiskHangs
+        return future.result()
+
+    def _work(self) -> None:
+        while True:
+            operation, future = self._queue[0]
+            try:
+                future.set_result(operation())
+            except Exception as error:  # noqa: BLE001 - passed to the caller through the future
+                future.set_exception(error)
+            with self._guard:
+                self._queue.popleft()
+                if not self._queue:
+                    self.hangs = False
+                    return
+
+
+@functools.cache
+def _queue_of(_directory: str) -> DiskQueue:
+    """Return the queue of a cluster's journals. A run must not overtake the release of the previous run's lock."""
+    return DiskQueue()
+
+
+class QueuedJournal(Journal):
+    """A journal on a disk that may hang.
+
+    An ``urgent`` run, a failover, then continues: a manager can complete one without its journal. A switchover cannot
+    be undone without it, and fails with ``journal_unwritable``.
+    """
+
+    def __init__(self, directory: str, cluster: str, run_id: str, *, urgent: bool) -> None:
+        super().__init__(directory, cluster, run_id)
+        self._journal = Journal(directory, cluster, run_id)
+        self._disk, self._urgent, self._begun = _queue_of(self.directory), urgent, False
+
+    def _run(self, operation: Callable[[], Result], within: float = WRITE_SECONDS) -> Optional[Result]:
+        try:
+            return self._disk.run(operation, within if self._urgent else SLOW_SECONDS)
+        except DiskHangs as error:
+            if self._urgent:
+                return None
+            self.release()
+            raise unwritable(self.path, OSError(errno.ETIMEDOUT, "the disk does not respond")) from error
+
+    def acquire(self, wait: float = 0.0) -> None:
+        self._run(lambda: self._journal.acquire(wait), WRITE_SECONDS + wait)
+
+    def unfinished(self) -> Optional[InterruptedRun]:
+        return self._run(self._journal.unfinished, SLOW_SECONDS)
+
+    def of_previous_run(self, what: str) -> Optional[Mapping[str, Any]]:
+        return self._run(lambda: self._journal.of_previous_run(what), SLOW_SECONDS)
+
+    def write(self, what: str, **values: Any) -> None:
+        self._run(lambda: self._journal.write(what, **values))
+        self._begun = True
+
+    def close_other(self, unfinished: InterruptedRun, how: str) -> None:
+        self._run(lambda: self._journal.close_other(unfinished, how))
+
+    @property
+    def begun(self) -> bool:
+        return self._begun
+
+    def release(self) -> None:
+        try:
+            self._disk.run(self._journal.release)
+        except DiskHangs:
+            return
