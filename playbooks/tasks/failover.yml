@@ -22,6 +22,7 @@
         # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"
         replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+        heartbeat_period: "{{ lookup('lossless.mysql_ha.derived', 'heartbeat_period') }}"
         journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
       register: mysql_ha_failover
 
