@@ -29,6 +29,7 @@ from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
 from ..server.read_lock import HOLDER_TIMEOUT
 from ..server.session import ConnectFailed, Session, StatementFailed
+from ..server.signals import set_signal
 from ..server.state import TIMED_OUT, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import lineage
 from ..topology.observe import Members
@@ -367,7 +368,8 @@ class LiveEffects:
     def _link(self, state: ServerState, target: Member) -> receivers.Link:
         login = self._login
         user = replication_user(login.user_prefix, state.server_id)
-        return receivers.Link(target, user, login.password, login.ca, login.connect_retry, login.heartbeat_period)
+        source = self._members.as_source(target, user)
+        return receivers.Link(source, user, login.password, login.ca, login.connect_retry, login.heartbeat_period)
 
     def fetch_from(self, state: ServerState, source: Member) -> Optional[HaError]:
         """Let a database server replicate from a witness or a replica. Its own sidecar witness stays frozen.
@@ -565,7 +567,7 @@ class LiveEffects:
 
     def tell_flow_control(self, name: str, request: str) -> None:
         """Pass a request to the primary's keeper (see ``CATCH_UP_PREFIX``). It ends with this run's connection."""
-        self._session(name).execute("DO GET_LOCK(%s, 0)", (CATCH_UP_PREFIX + request,), within=self._deadline)
+        set_signal(self._session(name), CATCH_UP_PREFIX + request, True, within=self._deadline)
 
     def close_writes(self, name: str, budget: float) -> None:
         """Block writes within ``budget`` seconds, or leave the server writable.

@@ -652,9 +652,9 @@ def source_of(replica: ServerState, term: TermRow) -> Member:
     """
     sidecar = replica.recorded_sidecar
     receiver = sidecar.receiver if sidecar and sidecar.receiver else replica.receiver
-    address = (receiver.source_host, receiver.source_port) if receiver else None
+    address = (receiver.source_host, receiver.source_port) if receiver else ("", 0)
     primary = next(m for m in term.members if m.server_uuid == term.primary_uuid)
-    return next((m for m in database_servers(term.members) if (m.host, m.replication_port) == address), primary)
+    return next((m for m in database_servers(term.members) if m.listens_at(*address)), primary)
 
 
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:

@@ -140,8 +140,8 @@ def _adopt_catch_ups(run: Run, unfinished: InterruptedRun, observation: Observat
         if state is None or state.receiver is None or donor is None or donor.writable:
             continue
         address, own = run.member(donor.name), state.own_entry
-        port = own.sidecar_port if own and donor is state else address.replication_port
-        if (state.receiver.source_host, state.receiver.source_port) == (address.host, port):
+        source = state.receiver.source_host, state.receiver.source_port
+        if source == (address.host, own.sidecar_port) if own and donor is state else address.listens_at(*source):
             run.record_catch_up(state, donor.name, Member(**record["source"]))
 
 

@@ -26,6 +26,7 @@ from ..server import disk_full, keeper_report, out_of_band_heartbeat, witness, w
 from ..server.dialect import Dialect
 from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
+from ..server.signals import raised_by
 from ..server.state import OFF, TermRow, WitnessTail
 from .sample import Sample
 
@@ -65,7 +66,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
     ),
     ("source_enabled", "{source_enabled}"),
     ("wait_count", "{wait_count}"),
-    ("replica_enabled", f"({{replica_enabled}} OR {witness.SIDECAR_ACKNOWLEDGES})"),
+    ("replica_enabled", "({replica_enabled} OR {sidecar_acknowledges})"),
     ("source_status", "{source_status}"),
     ("waits", "{waits}"),
     ("sending", "{sending}"),
@@ -79,7 +80,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
         "IF(c.SERVICE_STATE IS NULL, 0, (SELECT COUNT(*)"
         " FROM performance_schema.replication_applier_filters WHERE FILTER_RULE <> ''))",
     ),
-    ("keeper_ok", f"IS_USED_LOCK('{OK_LOCK}') IS NOT NULL"),
+    ("keeper_ok", "{keeper_ok}"),
     ("executed", "IF(@@GLOBAL.read_only OR @@GLOBAL.offline_mode, NULL, @@GLOBAL.gtid_executed)"),
     ("purged", "IF(@@GLOBAL.read_only, NULL, @@GLOBAL.gtid_purged)"),
     ("applied", "IF(@@GLOBAL.read_only, @@GLOBAL.gtid_executed, NULL)"),
@@ -111,10 +112,13 @@ _FROM = (
 )
 
 
-def statement(names: Dialect, known: AbstractSet[str], *, detailed: bool = False) -> str:
+def statement(
+    names: Dialect, known: AbstractSet[str], trusted: Optional[AbstractSet[str]] = None, *, detailed: bool = False
+) -> str:
     """Build the poll query with the variable names of one server's version.
 
     :param known: the server's semi-sync variables, in lower case. A missing one (plugin not loaded) is read as NULL.
+    :param trusted: the users whose signals count.
     """
 
     def variable(name: str) -> str:
@@ -139,6 +143,8 @@ def statement(names: Dialect, known: AbstractSet[str], *, detailed: bool = False
         "source_enabled": variable("rpl_semi_sync_source_enabled"),
         "wait_count": variable("rpl_semi_sync_source_wait_for_replica_count"),
         "replica_enabled": variable("rpl_semi_sync_replica_enabled"),
+        "sidecar_acknowledges": raised_by(witness.SIDECAR_LOCK, trusted),
+        "keeper_ok": raised_by(OK_LOCK, trusted),
         "source_status": status,
         "waits": waits,
         "sending": sending,

@@ -60,6 +60,9 @@ class Pool:
     def member(self, name: str) -> Member:
         return Member(name, name)
 
+    def as_source(self, member: Member, _user: str) -> Member:
+        return member
+
     def session(self, _name: str) -> Session:
         if not self.opened[-1].usable:
             self.opened.append(Session())

@@ -71,7 +71,7 @@ def _error(session: Connection, errno: int, message: str) -> StatementFailed:
 
 
 # --- advisory locks ---------------------------------------------------------------------------------------------------
-@_statement(r"^DO GET_LOCK|^FLUSH BINARY LOGS")
+@_statement(r"^SET @`lossless_ha\.catch_up|^FLUSH BINARY LOGS")
 def _affects_only_speed(session: Connection, sql: str, values: Values) -> Rows:
     return []
 
@@ -96,6 +96,11 @@ def _lock_holder(session: Connection, sql: str, values: Values) -> Rows:
     return (
         [{"program": holder.process.name, "user": "admin", "host": holder.process.host, "thread": 1}] if holder else []
     )
+
+
+@_statement(r"^WITH RECURSIVE administrator")
+def _accounts(session: Connection, sql: str, values: Values) -> Rows:
+    return [{"user": "admin", "administrator": 1}]
 
 
 @_statement(r"^SELECT NOT IS_FREE_LOCK")
