@@ -49,6 +49,7 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                       conntrack_ratio,
                       out_of_service (why an operator took it out of service, or ""),
                       stuck (why it receives nothing although it is connected, or ""),
+                      applier_stopped (its applier does not run, whatever its receiver does),
                       applies_nothing_s (for how long it has been receiving without applying, or None),
                       loose_since (since when it has been reachable but not connected to the primary),
                       returning (an old primary or a new member that is yet to be registered as a semi-sync replica),
@@ -58,6 +59,7 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                      of ``backup/catalogue.py``; None: none yet)}
         layout       the options of ``mysql_layout_info``, for ``mysql-ha layout``; acknowledgements is the configured
                      k, or 0
+        schema_damage   [str] how a dump or a statement has damaged the schema lossless_ha, or stopped the appliers
         withdrawn_proofs  [{member, server_uuid, old_term, run_id, gtids, archive, evidence, given_up, message,
                      next_step, at}] failovers that lost acknowledged transactions, until an operator gives those up
         last_recovery   an entry of recoveries(), or None; a member operation appears only while it runs

@@ -25,6 +25,7 @@ from ..server.state import PENDING, HostReport, Observation, WitnessTail, databa
 from ..topology import unreplicated, witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
+from ..topology.schema_damage_queries import read_findings
 from . import readiness
 from .config import ClusterConfig
 from .failover_dry_run import simulate_failover
@@ -69,6 +70,7 @@ class FullCheck:
     unreplicated: Mapping[str, int] = dataclasses.field(default_factory=dict)
     hosts: Mapping[str, HostReport] = dataclasses.field(default_factory=dict)
     rejecting: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    damage: tuple[str, ...] = ()
 
 
 RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
@@ -83,6 +85,7 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         doing = _running_tasks(pool, observation, found)
         outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=TIMEOUT), found.primary)
         versions = service_versions.warnings(pool, observation.database_servers, within=TIMEOUT)
+        damage = read_findings(pool, observation, within=TIMEOUT)
     finally:
         pool.close()
     dry_run = simulate_failover(config, observation, stuck)
@@ -100,6 +103,7 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         doing,
         errant,
         outages,
+        damage=tuple(damage),
         tails=witnesses.tails(observation),
         unreplicated={name: len(gtids) for name, gtids in gaps.items()},
         hosts=host_report.by_member(observation),
@@ -217,12 +221,13 @@ class FullChecks:
         """Start a full check if one is due.
 
         No check runs while writes are unavailable: a primary with blocked commits reports no semi-sync state, and a
-        lost primary is handled by a failover, which makes its own observation.
+        lost primary is handled by a failover, which makes its own observation. The exception is a schema that
+        may be damaged.
         """
         config, watched = view.config, view.watched
-        if not config.survey_every or view.outlook.writes not in (readiness.OPEN, readiness.UNSAFE):
-            return
-        if not readiness.is_reachable(watched, view.verdict.primary):
+        is_open = view.outlook.writes in (readiness.OPEN, readiness.UNSAFE)
+        is_serving = is_open and readiness.is_reachable(watched, view.verdict.primary)
+        if not config.survey_every or not (is_serving or watched.damage.is_possible):
             return
         now = self._clock()
         # A change in reachability, connections, write state or replication filters outdates the last result.
@@ -251,11 +256,11 @@ class FullChecks:
         every = min(config.survey_every, MIN_INTERVAL)
         try:
             found = with_rejections(self._ask(config, stuck), known.found, revision)
-            good, confirmed = not (found.reasons or found.risks or found.outages), known.had_findings
+            good, confirmed = not (found.reasons or found.risks or found.outages or found.damage), known.had_findings
             if found.outages:
                 since = known.found.outage_since if known.found else None
                 found = dataclasses.replace(found, outage_since=since or found.at)
-            if good or confirmed or found.unreplicated:
+            if good or confirmed or found.unreplicated or found.damage:
                 known.found = found
                 every = config.survey_every if good else min(config.survey_every, 3 * MIN_INTERVAL)
             elif known.found is not None:

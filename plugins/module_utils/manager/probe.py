@@ -28,6 +28,7 @@ from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
 from ..server.signals import raised_by
 from ..server.state import OFF, TermRow, WitnessTail
+from ..topology.schema_damage import dump_transaction
 from .sample import Sample
 
 Row = Sequence[Optional[bytes]]
@@ -85,6 +86,11 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
     ("purged", "IF(@@GLOBAL.read_only, NULL, @@GLOBAL.gtid_purged)"),
     ("applied", "IF(@@GLOBAL.read_only, @@GLOBAL.gtid_executed, NULL)"),
     ("commit_delay", "@@GLOBAL.binlog_group_commit_sync_delay"),
+    (
+        "stopped_applier",
+        "(SELECT IF(MAX(THREAD_ID), NULL, MAX(LAST_ERROR_MESSAGE))"
+        " FROM performance_schema.replication_applier_status_by_worker)",
+    ),
 )
 WITNESS_STATEMENT = f"WITNESS {witness.STATUS}"
 NAMES = tuple(name for name, _expression in _COLUMNS)
@@ -226,6 +232,8 @@ class Reader:
             refused=sum(int(status.get(name, 0)) for name in _REFUSALS) if status else None,
             activity=self._activity,
             keeper_problems=self._problems,
+            applier_stopped=row[33] is not None,
+            stopped_by_dump=bool(row[33] and dump_transaction(_text(row[33]))),
         )
         overdue = sample.clock - sample.beat_written_at > DETAILS_EVERY_IN_TROUBLE
         self._in_trouble = sample.writable and (overdue or not sample.keeper_ok or bool(sample.routing_problem))

@@ -114,7 +114,7 @@ def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optiona
         return UNKNOWN
     sample = mark.answer
     if not isinstance(sample, Sample):
-        if found.verdict in (DEAD, DEAD_OR_ISOLATED):
+        if found.verdict in (DEAD, DEAD_OR_ISOLATED) or watched.damage.record:
             return CLOSED
         # The primary may be working although the manager cannot reach it: then its heartbeat reaches the replicas.
         moves = (
@@ -246,6 +246,8 @@ def lag_of(watched: ClusterState, primary: str, name: str) -> Optional[float]:
     if name == primary or sample is None or source is None or source.sample is None or sample.beat_sequence < 0:
         return None
     behind = source.sample.beat_written_at - sample.beat_written_at
+    if sample.applier_stopped and behind <= delay_of(watched, name):
+        return None  # the heartbeat stands still, or has gone back
     return round(max(behind - delay_of(watched, name), 0.0), 3)
 
 
@@ -262,6 +264,9 @@ def obstacles(watched: ClusterState, found: Verdict, lower_k: str) -> tuple[str,
 
 
 def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str) -> Iterator[str]:
+    if watched.damage.record:
+        yield watched.damage.record
+        return
     if not term.n or not term.k:
         yield "no semi-sync replica is registered"
         return

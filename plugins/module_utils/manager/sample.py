@@ -34,6 +34,7 @@ class Sample:
     * ``executed``: ``gtid_executed`` as text; empty unless applications can write there. ``applied``: the same on a
       read-only server. ``purged``: ``gtid_purged`` of a writable one.
     * ``commit_delay``: ``binlog_group_commit_sync_delay`` in seconds, which flow control raises.
+    * ``stopped_by_dump``: the applier has stopped at a dump of all databases (``schema_damage.py``).
     * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
     * ``refused``: the connections that a primary has refused so far for lack of resources.
     * ``activity``, ``keeper_problems``: from the last detailed poll. The latter is None if no keeper reported.
@@ -76,6 +77,8 @@ class Sample:
     applied: str = ""
     commit_delay: float = 0.0
     witness: Optional[WitnessTail] = None
+    applier_stopped: bool = False
+    stopped_by_dump: bool = False
     refused: Optional[int] = None
     activity: Optional[Activity] = None
     keeper_problems: Optional[tuple[Problem, ...]] = None

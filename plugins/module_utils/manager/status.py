@@ -80,12 +80,20 @@ def cluster_status(
             }
             for m in view.config.members
         },
+        "schema_damage": _schema_damage(view, survey),
         "withdrawn_proofs": list(withdrawals),
         "last_recovery": last,
         "backups": backups,
         "layout": layout_options(view.config, term),
         "updated_at": view.updated_at,
     }
+
+
+def _schema_damage(view: View, survey: Optional[FullCheck]) -> list[str]:
+    """Return what the polls show, or else a full check. Only that can tell a dropped schema from a new cluster."""
+    term = view.watched.term
+    checked = survey.damage if survey and (term is None or term.revision == survey.revision) else ()
+    return list(view.watched.damage.findings or checked)
 
 
 def _witness(view: View, member: Member, survey: Optional[FullCheck]) -> dict[str, Any]:
@@ -212,6 +220,7 @@ def _member(view: View, name: str, now: float, monotonic: float) -> dict[str, An
         "answered_at": now - (monotonic - sample.answered_at) if sample else None,
         "writable": sample.writable if sample and not unreachable else None,
         "receiver": sample.receiver if sample and not unreachable else "",
+        "applier_stopped": bool(sample and not unreachable and sample.applier_stopped),
         "source": _source(view, sample) if sample and not unreachable else "",
         "lag_s": readiness.lag_of(view.watched, view.verdict.primary, name) if not unreachable else None,
         "backlog_s": view.estimate.seconds.get(name),

@@ -30,6 +30,7 @@ from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 from ..mysql_errors import ER
 from ..server.state import CONNECTING, ON, REFUSED, TermRow, database_servers, never_acknowledged
 from ..topology.durability import freeze_required
+from . import schema_damage
 from .sample import PollFailure, Sample
 
 HEALTHY = "healthy"
@@ -191,6 +192,7 @@ class ClusterState:
     asked_at: float = -math.inf
     suspected: str = ""
     committed: str = ""
+    damage: schema_damage.SchemaDamage = schema_damage.SchemaDamage()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -253,6 +255,8 @@ def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
         committed="" if changed else watched.committed,
     )
     primary = primary_of(result)
+    if (damage := schema_damage.update(watched.damage, term, primary, tick.answers)) is not watched.damage:
+        result = dataclasses.replace(result, damage=damage)
     if term is not None and primary and isinstance(sample := marks[primary].answer, Sample):
         if sample.executed and sample.server_uuid == term.primary_uuid:
             result = dataclasses.replace(result, committed=sample.executed)
@@ -397,7 +401,8 @@ def store_suspicion(watched: ClusterState, verdict: Verdict) -> ClusterState:
 
 def _without_term(watched: ClusterState) -> Verdict:
     if names := ", ".join(_without_schema(watched.marks)):
-        return Verdict(UNKNOWN, (f"there is no membership record on {names}, as before the cutover of migrate_in",))
+        when = "as before the cutover of migrate_in, or after the schema lossless_ha was dropped"
+        return Verdict(UNKNOWN, (f"there is no membership record on {names}, {when}",))
     silent = [m.answer for m in watched.marks.values() if isinstance(m.answer, PollFailure)]
     if silent and len(silent) == len(watched.marks):
         return Verdict(CONTROLLER_CUT, ("no member is reachable: " + "; ".join(s.message for s in silent),))
@@ -408,6 +413,8 @@ def _judge(watched: ClusterState, timing: Timing, cut: PartitionThreshold, term:
     if not name:
         return Verdict(UNKNOWN, (f"the primary of term {term.term} ({term.primary_uuid}) is not among the members",))
     mark = watched.marks[name]
+    if watched.damage.record:
+        return Verdict(DEGRADED if isinstance(mark.answer, Sample) else UNKNOWN, watched.damage.findings)
     if isinstance(mark.answer, Sample):
         return _judge_reachable(watched, timing, cut, term, name, mark)
     return _judge_unreachable(watched, timing, term, name, mark.answer)

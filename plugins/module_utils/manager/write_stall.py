@@ -80,7 +80,7 @@ def assess(
     fresh = Stall(term.term, now, Record(now), unfit=unfit, proxies=proxies)
     last = watched.marks[primary].sample
     is_closed = last is not None and (not last.writable or last.offline)
-    if before.record is None or before.term != term.term or is_closed:
+    if before.record is None or before.term != term.term or is_closed or watched.damage.findings:
         return dataclasses.replace(fresh, nearly_due_at=before.nearly_due_at) if before.term == term.term else fresh
     record = stall_symptoms.update(before.record, watched, primary, config.timing)
     stall = dataclasses.replace(before, at=now, record=record, symptom=None, hold="", moves=())

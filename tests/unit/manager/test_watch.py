@@ -608,13 +608,14 @@ def test_status_has_documented_shape(tmp_path: Path) -> None:
             "verdict", "reasons", "since", "action", "held_by", "primary", "primary_uuid", "term", "n", "k", "paused",
             "maintenance", "cooldown_until", "members", "last_recovery", "updated_at", "semi_sync_clients",
             "heartbeat_age_s", "heard_by", "writes", "failover", "backups", "layout",
-            "withdrawn_proofs", "commit_delay_s",
+            "withdrawn_proofs", "schema_damage", "commit_delay_s",
         }  # fmt: skip
         members = cluster["members"]
         assert set(members["db1"]) == {
             "certificates", "free_disk_ratio", "conntrack_ratio",
             "address", "zone", "city", "role", "answer", "answered_at", "writable", "receiver", "source", "lag_s",
             "message", "acknowledges", "out_of_service", "stuck", "loose_since", "returning", "doing", "backlog_s",
+            "applier_stopped",
             "applies_nothing_s", "read_replica", "replication_delay_s", "never_promote", "errant",
             "witness", "sidecar", "witness_bytes", "witness_limit_bytes", "unreplicated",
         }  # fmt: skip

@@ -49,6 +49,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import ApplierActivity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import withdrawal_queries
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.schema_damage import Traces
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.schema_damage_queries import read_traces
 
 from . import readings
 from .connection import Connection
@@ -169,6 +171,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(facts.read_account_locks, lambda c: readings.facts(world, c.server).replication_accounts)
     yield from query(facts.read_outdated_services, lambda c: ())
     yield service_versions, "warnings", lambda *arguments, within: []
+    yield from query(read_traces, lambda c: Traces())
     yield from query(xa.in_use, lambda c: False)
     yield from query(event_states.after_promotion, lambda c: ([], []))
     yield from query(differing_tables.read, lambda c: set())

@@ -11,6 +11,7 @@ import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...coerce import mapping, real, utc
+from ...topology import schema_damage
 from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
@@ -177,7 +178,17 @@ def assess(name: str, cluster: Fields, now: float) -> Assessment:
         _commands(name, cluster, open_recovery),
         _IMPACT.get(writes(cluster), ""),
     )
-    return _with_data_loss(found, withdrawn_proofs(cluster))
+    return _with_data_loss(_with_schema_damage(found, cluster), withdrawn_proofs(cluster))
+
+
+def _with_schema_damage(found: Assessment, cluster: Fields) -> Assessment:
+    """Replace the symptoms of a damaged schema by their cause. A lost primary still comes first."""
+    damage = sentences(cluster.get("schema_damage"))
+    if not damage or cluster.get("verdict") in _LOST:
+        return found
+    why = tuple(f"{each}." for each in damage if each not in sentences(cluster.get("reasons")))
+    state = "a dump or statement has damaged the cluster's own tables"
+    return dataclasses.replace(found, level=PERSON, state=state, why=why, next_step=schema_damage.NEXT_STEP)
 
 
 def _with_data_loss(found: Assessment, withdrawals: Sequence[Fields]) -> Assessment:
