@@ -22,12 +22,13 @@ import json
 import math
 from typing import AbstractSet, Mapping, Optional, Sequence
 
-from ..server import disk_full, keeper_report, out_of_band_heartbeat, witness, write_stall
+from ..server import disk_full, keeper_report, out_of_band_heartbeat, witness, write_stall_queries
 from ..server.dialect import Dialect
 from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
 from ..server.signals import raised_by
 from ..server.state import OFF, TermRow, WitnessTail
+from ..server.write_stall import Activity
 from ..topology.schema_damage import dump_transaction
 from .sample import Sample
 
@@ -106,7 +107,7 @@ _SENDING = (
 )
 
 _DETAILS = (
-    f", IF(@@GLOBAL.read_only, {write_stall.COUNTERS}, {write_stall.ACTIVITY})"
+    f", IF(@@GLOBAL.read_only, {write_stall_queries.COUNTERS}, {write_stall_queries.ACTIVITY})"
     f" AS activity, ({out_of_band_heartbeat.select_variables(keeper_report.VARIABLE)} LIMIT 1) AS report"
 )
 
@@ -168,7 +169,7 @@ class Reader:
         self._name = name
         self._key: tuple[Optional[bytes], ...] = ()
         self._term: Optional[TermRow] = None
-        self._activity: Optional[write_stall.Activity] = None
+        self._activity: Optional[Activity] = None
         self._problems: Optional[tuple[keeper_report.Problem, ...]] = None
         self._details_at, self._in_trouble = -math.inf, False
 
@@ -187,7 +188,7 @@ class Reader:
         if len(row) == 1:
             return self._of_witness(_text(row[0]), asked_at, answered_at)
         if len(row) == len(_COLUMNS) + 2:
-            self._activity = write_stall.parse_activity(_text(row[-2]), asked_at)
+            self._activity = write_stall_queries.parse_activity(_text(row[-2]), asked_at)
             self._problems = keeper_report.parse(_text(row[-1]))
         elif len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
