@@ -111,6 +111,10 @@ PLANNERS = frozenset(
 
 # Pure names that a pure file may import from an impure module: (pure file, module): names.
 PURE_IMPORTS = {
+    ("manager/sample.py", "server/keeper_report.py"): "Problem",
+    ("manager/stall_status.py", "manager/proxies.py"): "NOT_POLLED",
+    ("manager/stall_status.py", "manager/view.py"): "View",
+    ("manager/write_stall.py", "manager/config.py"): "ClusterConfig",
     ("backup/full/plan.py", "backup/programs.py"): "Program",
     ("rejoin/plan.py", "binlog/tail.py"): "Tail",
     ("rejoin/plan.py", "binlog/transactions.py"): "Transaction",

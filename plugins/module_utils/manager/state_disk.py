@@ -7,15 +7,12 @@ when it returns. Until then, the manager is like one on another host, which cann
 
 from __future__ import annotations
 
-import collections
 import concurrent.futures
 import errno
 import functools
-import threading
 from typing import Any, Callable, Mapping, Optional, TypeVar
 
 from ..journal import InterruptedRun, Journal, unwritable
-from ..server.pool import in_background
 
 WRITE_SECONDS = 1.0
 """Time for one synced write, after which the disk counts as hung."""
@@ -30,42 +27,27 @@ class DiskHangs(Exception):
 
 
 class DiskQueue:
-    """Runs file operations one after another. Thread-safe. It has a thread only while it has work."""
+    """Runs file operations one after another, for one caller at a time."""
 
     def __init__(self) -> None:
-        self.hangs = False
-        self._guard = threading.Lock()
-        self._queue: collections.deque[tuple[Callable[[], Any], concurrent.futures.Future[Any]]] = collections.deque()
+        self._worker = concurrent.futures.ThreadPoolExecutor(1, "state-disk")
+        self._overdue: Optional[concurrent.futures.Future[Any]] = None
+
+    @property
+    def hangs(self) -> bool:
+        return self._overdue is not None and not self._overdue.done()
 
     def run(self, operation: Callable[[], Result], within: float = WRITE_SECONDS) -> Result:
         """Return the operation's result, or raise its error.
 
         :raises DiskHangs: after ``within`` seconds, or at once while an earlier operation is overdue.
         """
-        future: concurrent.futures.Future[Result] = concurrent.futures.Future()
-        with self._guard:
-            self._queue.append((operation, future))
-            if len(self._queue) == 1:
-                in_background(self._work, "state-disk")
+        future = self._worker.submit(operation)
         concurrent.futures.wait([future], timeout=0.0 if self.hangs else within)
-        with self._guard:
-            if not future.done():
-                self.hangs = True
-                raise DiskHangs
+        if not future.done():
+            self._overdue = future
+            raise DiskHangs
         return future.result()
-
-    def _work(self) -> None:
-        while True:
-            operation, future = self._queue[0]
-            try:
-                future.set_result(operation())
-            except Exception as error:  # noqa: BLE001 - passed to the caller through the future
-                future.set_exception(error)
-            with self._guard:
-                self._queue.popleft()
-                if not self._queue:
-                    self.hangs = False
-                    return
 
 
 @functools.cache

@@ -59,6 +59,7 @@ def decide_for(what: str = verdict.DEAD, rules: Rules = RULES, **situation: Any)
         (verdict.DEAD_OR_ISOLATED, ACTING),
         (verdict.REPLICATION_CUT, ACTING),
         (verdict.DISK_FULL, ACTING),
+        (verdict.WRITES_STALLED, ACTING),
         (verdict.CONTROLLER_CUT, NONE),
         (verdict.DEGRADED, NONE),
         (verdict.UNKNOWN, NONE),
@@ -69,7 +70,7 @@ def test_action_for_each_verdict(what: str, action: str) -> None:
 
 
 def test_action_table_covers_every_verdict() -> None:
-    assert len(verdict.VERDICTS) == 8
+    assert len(verdict.VERDICTS) == 9
 
 
 @pytest.mark.parametrize(
@@ -106,7 +107,6 @@ HOLDS: dict[str, tuple[Rules, dict[str, Any], str]] = {
     "maintenance": (Rules(maintenance=(Window("disks", NOW - 1, NOW + 1),)), {}, "maintenance: disks"),
     "cannot write": (RULES, {"unwritable": "disk full"}, "disk full"),
     "an unproven one before": (RULES, {"attempts": [attempt(PROMOTED, zero_loss="unproven")]}, "not proven"),
-    "a failed one before": (RULES, {"attempts": [attempt(FAILED, term=1, codes=("lock_lost",))]}, "failed"),
 }
 
 
@@ -150,8 +150,12 @@ def test_partition_after_proven_failover_waits_for_cooldown() -> None:
     assert policy.cooldown(RULES, [attempt(PROMOTED, 5.0, trigger=SWITCHOVER)]) is None
 
 
-@pytest.mark.parametrize("bad", [attempt(PROMOTED, 9e6, zero_loss="unproven"), attempt(FAILED, 9e6, term=1)])
-def test_unproven_or_failed_failover_requires_acknowledgement(bad: Attempt) -> None:
+def test_failure_of_an_earlier_incident_holds_nothing_back() -> None:
+    assert decide_for(attempts=[attempt(FAILED, 1.0, term=1, codes=("lock_lost",))]).action == ACTING
+
+
+def test_unproven_failover_requires_acknowledgement() -> None:
+    bad = attempt(PROMOTED, 9e6, zero_loss="unproven")
     assert decide_for(attempts=[bad]).action == HELD
     assert decide_for(attempts=[dataclasses.replace(bad, acknowledged=True)]).action == ACTING
     assert decide_for(attempts=[bad, attempt(PROMOTED)]).action == ACTING, "a proven failover followed it"
@@ -171,12 +175,16 @@ def test_interrupted_attempt_is_ignored() -> None:
     assert decide_for(attempts=[attempt(FAILED, 0.1, codes=("interrupted",), term=1)]).action == ACTING
 
 
-def test_failure_is_retried_limited_times() -> None:
-    failed = [attempt(FAILED, 200.0 - 10 * n, codes=("elected_lost",)) for n in range(policy.ATTEMPTS)]
-    assert decide_for(attempts=failed[:-1]).action == ACTING
-    found = decide_for(attempts=failed)
-    assert found.action == HELD and "acknowledge" in found.reasons[0]
-    assert decide_for(attempts=[*failed[:-1], dataclasses.replace(failed[-1], acknowledged=True)]).action == ACTING
+@pytest.mark.parametrize("count", [5, 2000])
+def test_failure_is_retried_without_end(count: int) -> None:
+    assert decide_for(attempts=[attempt(FAILED, 29.0, codes=("elected_lost",))] * count).action == WAITING
+    assert decide_for(attempts=[attempt(FAILED, 31.0, codes=("elected_lost",))] * count).action == ACTING
+
+
+def test_attempts_to_move_a_live_primary_do_not_delay_its_failover() -> None:
+    refused = [dataclasses.replace(attempt(REFUSED, 1.0), verdict=verdict.WRITES_STALLED)] * 5
+    assert decide_for(verdict.WRITES_STALLED, attempts=refused).action == WAITING
+    assert decide_for(verdict.DEAD, attempts=refused).action == ACTING
 
 
 def test_manager_yields_to_lock_holder() -> None:
@@ -214,8 +222,8 @@ def test_dry_run_is_recorded_once_per_incident() -> None:
     ("name", "broken", "situation"),
     [
         ("DEATHS", (), {"attempts": [attempt(PROMOTED, 1.0)]}),
-        ("_same_incident", lambda *_a: False, {"attempts": [attempt(FAILED, 300.0, codes=("elected_lost",))]}),
-        ("INTERRUPTED", "", {"attempts": [attempt(FAILED, 300.0, term=1, codes=("interrupted",))]}),
+        ("_same_incident", lambda *_a: True, {"attempts": [attempt(FAILED, 1.0, term=1, codes=("elected_lost",))]}),
+        ("INTERRUPTED", "", {"attempts": [attempt(FAILED, 1.0, codes=("interrupted",))]}),
     ],
 )
 def test_mutant_with_broken_rule_is_detected(

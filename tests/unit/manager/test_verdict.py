@@ -276,7 +276,7 @@ def test_reachable_primary_is_not_replaced_for_stopped_receivers() -> None:
 @pytest.mark.parametrize(
     ("damage", "expected"),
     [
-        (lambda s: setattr(s, "disk", False), "disk"),
+        (lambda s: setattr(s, "disk", False), "commits on db1 have been blocked"),
         (lambda s: setattr(s, "writable", False), "read-only"),
     ],
 )
@@ -422,8 +422,8 @@ def test_rejecting_network_without_keeper_is_a_partition() -> None:
 @pytest.mark.parametrize(
     ("where", "waits", "expected"),
     [
-        ("write", "waiting for handler commit", "large transaction is being written"),
-        ("write", "Waiting for global read lock", "Waiting for global read lock"),
+        ("write", "waiting for handler commit", "commits on db1 have been blocked"),
+        ("write", "Waiting for global read lock", "commits on db1 have been blocked"),
         ("send", "waiting for handler commit", "db2, db3 are receiving a large transaction"),
     ],
 )
@@ -679,7 +679,7 @@ def test_random_sequences_include_deaths() -> None:
                 story.tick()
             story.advance(0.5)
         seen |= {what for _at, what in story.seen}
-    assert seen == set(verdicts.VERDICTS)
+    assert seen == set(verdicts.VERDICTS) - {verdicts.WRITES_STALLED}, "that one is added by write_stall.py"
 
 
 MUTANTS: dict[str, tuple[str, Any]] = {

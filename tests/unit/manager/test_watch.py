@@ -511,7 +511,7 @@ def test_restore_acknowledges_a_failed_failover(site: Site, term: str, acknowled
     site.beating = True
     site.until(lambda: site.status()["term"] == int(term), "the new term")
     assert (site.manager.recoveries()[-1].get("acknowledged") or {}).get("by") == acknowledged_by
-    assert bool(site.status()["failover"]["held_by"]) == (acknowledged_by is None)
+    assert not site.status()["failover"]["held_by"]
 
 
 def refuse_until_primary_returns(site: Site, error: HaError) -> None:
