@@ -10,6 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     fence_plan,
     lease,
     lease_quorum,
+    lost_ack_plan,
     missed_failover,
     replica,
 )
@@ -46,6 +47,8 @@ class Keeper:
         self._answers: dict[str, lease_quorum.Answer] = {}
         self._tenure: fence_plan.Tenure | None = None
         self._reports: dict[str, fence_plan.PeerReport] = {}
+        self._open_since: float | None = None
+        self._wake_up = lost_ack_plan.WakeUp()
         self._applied: Heartbeat | None = None
         self._missed_term, self._writable_in_boot = 0, -1
         self._sent_at = self._polled_at = self._looked_at = self._applied_at = 0.0
@@ -60,6 +63,7 @@ class Keeper:
             self._writable_in_boot = server.boots
         if self._world.scheduler.now - self._looked_at >= missed_failover.POLL_EVERY:
             self._look_for_missed_failover()
+        self._end_lost_acknowledgement()
         if server.read_only and not server.offline and not self.holds:
             self._tenure = None
             return
@@ -110,11 +114,31 @@ class Keeper:
             world.replicate()
             self._collect_heartbeat()
 
+    def _end_lost_acknowledgement(self) -> None:
+        server, now = self._server, self._world.scheduler.now
+        if not server.super_read_only:
+            self._observe()
+        if server.super_read_only or server.status == DOWN or not lost_ack_plan.may_wait(self._seen):
+            self._open_since, self._wake_up = None, lost_ack_plan.WakeUp()
+            return
+        began = self._open_since = self._open_since or now
+        since = max(began, self._beat.sent_at) if self._beat else began
+        if now - since <= TIMING.doubt_after or server.status != RUNNING or server.disk_full:
+            return
+        ages = {dump.number: int(now - dump.started_at) for dump in server.dumps.values()}
+        confirmed = self._confirmation is not None and now - self._confirmation.at <= TIMING.doubt_after
+        counts = (len(server.data.waiting), server.clients, server.wait_count)
+        wait = lost_ack_plan.Wait(now - since, since == began, *counts, ages, confirmed)
+        if due := lost_ack_plan.next_wake_up(wait, self._wake_up):
+            self._wake_up = due
+            self._note("commits a wake-up transaction")
+            self._world.log(server, Transaction())
+
     def _collect_heartbeat(self) -> None:
         if self._pending:
             transaction, beat, boots = self._pending
             if boots == self._server.boots and transaction not in self._server.data.waiting:
-                self._beat, self._pending = beat, None
+                self._beat, self._pending, self._wake_up = beat, None, lost_ack_plan.WakeUp()
 
     def _peers(self, term: TermRow) -> Iterator[Server]:
         for member in term.members:

@@ -56,13 +56,19 @@ def gtid_set(highest: Mapping[str, int]) -> GtidSet:
 
 @dataclasses.dataclass(eq=False)
 class Dump:
-    """A binlog dump thread. ``sent``: how much of the source's binlog its replica has."""
+    """A binlog dump thread. ``sent``: how much of the source's binlog its replica has.
+
+    ``acknowledged``: the end of the last transaction that was transmitted. One that the replica already had when it
+    connected is skipped, and so not acknowledged.
+    """
 
     number: int
     replica: Server
     user: str
     semi_sync: bool
     sent: int = 0
+    acknowledged: int = 0
+    started_at: float = 0.0
 
 
 @dataclasses.dataclass(eq=False)

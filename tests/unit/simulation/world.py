@@ -131,10 +131,10 @@ class World:
         """Complete the commits that have enough acknowledgements, or need none."""
         data, end = server.data, len(server.data.log)
         if server.source_enabled:
-            dumps = sorted(server.dumps.values(), key=lambda dump: dump.sent)
+            dumps = sorted(server.dumps.values(), key=lambda dump: dump.acknowledged)
             # MySQL keeps one acknowledgement for each server_id.
             acks = {
-                d.replica.server_id: d.sent for d in dumps if d.semi_sync and self._is_connected(d, server)
+                d.replica.server_id: d.acknowledged for d in dumps if d.semi_sync and self._is_connected(d, server)
             }.values()
             if len(acks) < server.wait_count:
                 return
@@ -194,6 +194,7 @@ class World:
                 channel.receiver, channel.receiver_error = OFF, (13114, f"Got fatal error 1236: {refusal}")
                 return
             channel.dump = source.dumps[replica.key] = Dump(next(self._threads), replica, user, channel.semi_sync)
+            channel.dump.started_at = self.scheduler.now
             channel.receiver, channel.receiver_error, channel.heard_at = ON, (0, ""), self.scheduler.now
 
     def _receive(self, replica: Server, channel: Channel, late: bool) -> None:
@@ -209,6 +210,8 @@ class World:
         while not late and dump.sent < len(log) and log[dump.sent].written_at <= wall - replica.receive_lag:
             each = log[dump.sent]
             dump.sent += 1
+            if not replica.has_gtid(each):
+                dump.acknowledged = dump.sent
             # A receiver discards the events that have its own server_id.
             if each.origin != replica.uuid and not replica.has_gtid(each):
                 channel.relay.append(each)
