@@ -10,7 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.probe im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import ServerFacts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import receiver_checkpoint, witness
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import DEFERRED_SYNC, MAXIMUM_TIMEOUT_MS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     ON,
     Applier,
@@ -61,7 +61,7 @@ def state(world: World, server: Server, name: str) -> ServerState:
         ),
         term=data.term,
         heartbeats=tuple(data.heartbeats.values()),
-        settings=GOOD,
+        settings=GOOD | _deferred_sync(server),
         asked_at=clock.now,
         answered_at=clock.now,
         out_of_band_heartbeats=tuple(server.out_of_band.values()),
@@ -167,3 +167,12 @@ def sample(world: World, server: Server) -> Sample:
         executed=str(gtid_set(server.data.executed)) if server.serves else "",
         **more,
     )
+
+
+def _deferred_sync(server: Server) -> dict[str, str]:
+    """Return the settings that the backlog fetch of a failover changes."""
+    if server.sync_relay_log != DEFERRED_SYNC:
+        return {}
+    acknowledges = "ON" if server.replica_enabled else "OFF"
+    names = ("rpl_semi_sync_replica_enabled", "rpl_semi_sync_replica_status")
+    return {"sync_relay_log": str(DEFERRED_SYNC), **dict.fromkeys(names, acknowledges)}
