@@ -14,7 +14,7 @@ import threading
 from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
-from ..service_log import ERROR, INFO, log
+from ..service_log import ERROR, INFO, log, write_in_background
 from ..service_runner import argument_parser, exit_code, on_stop_signal
 from . import config
 from .api import Api
@@ -136,6 +136,7 @@ def run(path: str, settings: Config, serve: Serve) -> None:
             reloader.start()
             members = sum(len(c.members) for c in settings.clusters)
             log(INFO, f"monitoring {len(settings.clusters)} clusters, {members} members")
+            write_in_background()
             manager.run()
             log(INFO, "shutting down")
         finally:
