@@ -492,7 +492,7 @@ def check_replica(
     if state.fenced and state.writable:
         yield make_reason(
             "fenced_not_read_only",
-            f"{state.name} is a fenced (offline) old primary with {state.semi_sync.wait_sessions} waiting commits",
+            f"{state.name} is a fenced (offline) old primary with waiting commits",
             "Restart mysqld on it (systemctl restart), so that it starts read-only and online. Its keeper could not set"
             " super_read_only, which waits for those commits. Their clients are disconnected and received no OK.",
             member=state.name,
@@ -502,7 +502,7 @@ def check_replica(
     if state.semi_sync.source_enabled and state.semi_sync.wait_sessions and not state.receiver:
         yield make_reason(
             "commits_wait",
-            f"{state.name} is not the primary, but has {state.semi_sync.wait_sessions} waiting commits",
+            f"{state.name} is not the primary, but has waiting commits",
             "Kill those sessions first (fence it). Disabling semi-sync would return OK to their clients.",
             member=state.name,
             wait_sessions=state.semi_sync.wait_sessions,

@@ -382,8 +382,7 @@ def _writable_primary_verdict(
     gaps = unreplicated.describe(unreplicated.by_member(observation))
     if semi.wait_sessions and semi.clients < semi.wait_count:
         return BLOCKED, [
-            f"{semi.wait_sessions} commits are waiting; {semi.clients} semi-sync replicas connected,"
-            f" {semi.wait_count} required",
+            f"commits are waiting; {semi.clients} semi-sync replicas connected, {semi.wait_count} required",
             *gaps,
         ]
     doubts = uncertain(observation, servers, primary, term)
