@@ -138,7 +138,9 @@ def _obstacles(
             yield make_reason("member_does_not_answer", message, how, member=member.name)
     for state in replicas:
         in_transit = primary.writable or primary.semi_sync.wait_sessions
-        if more := lineage.ahead(state.received, primary, ()) if in_transit else state.received - primary.executed:
+        # Without a record, ``received`` omits the sidecar.
+        received = state.stored | state.sidecar.stored if isinstance(state.sidecar, ServerState) else state.stored
+        if more := lineage.ahead(received, primary, ()) if in_transit else received - primary.executed:
             how = f"Archive them from the logs of {state.name}, turn its host off, and remove it from the inventory."
             message = f"{cannot}: {state.name} has {more}, which it lacks"
             yield make_reason("errant_transactions", message, how, member=state.name, gtids=str(more))

@@ -264,3 +264,20 @@ def test_check_mode_and_switchover_agree_on_a_locked_account(witnessed):
     assert failover(mode="planned", check=True)["changed"]
     assert (done := failover(mode="planned")).get("new_primary") == "s2", done
     s2.sql("INSERT INTO app.t VALUES (1, 'acknowledged by the witness alone')")
+
+
+@pytest.mark.long
+def test_failover_is_proven_after_a_dropped_schema_was_repaired(witnessed):
+    cluster, failover, witness = witnessed()
+    s1, s2 = cluster.servers
+    cluster.heart.stop()
+    s1.sql("DROP DATABASE lossless_ha", "INSERT INTO app.t VALUES (1, REPEAT(RANDOM_BYTES(1024), 20000))")
+    row = cluster.converge(members=(*cluster.members(), witness.member)).after.term
+    assert row.term > 1 and sorted(m.name for m in row.acknowledgers) == ["s2", "w"]
+    cluster.start_heartbeat(1, row.term)
+    eventually(lambda: witness.state().term.term == row.term)
+    eventually(lambda: s2.value("MAX(sequence) FROM lossless_ha.heartbeat") > 2)
+    rows = s1.sql(SUMMARY)
+    s1.kill()
+    done = failover(mode="emergency")
+    assert done.get("zero_loss") == "proven" and s2.sql(SUMMARY) == rows, done
