@@ -15,8 +15,8 @@ haproxy_report_port: -1
 haproxy_report_address: ""
 
 # --- health checks; durations in seconds ---
-haproxy_check_interval: 0.3
-haproxy_check_failures: 5
+haproxy_check_interval: "{{ lookup('lossless.mysql_ha.derived', 'detection').check_interval }}"
+haproxy_check_failures: "{{ lookup('lossless.mysql_ha.derived', 'detection').check_failures }}"
 haproxy_max_replica_lag: 5.0
 haproxy_dead_peer_timeout: 30
 

@@ -56,10 +56,12 @@ argument_specs:
         description:
           - Seconds between health checks of the primary. Also the connect timeout of a check, so it must be well above the
             round-trip time to the database hosts.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: float
       haproxy_check_failures:
         description:
           - Failed checks in a row after which the primary is marked down and its connections are closed.
+          - The default is derived from C(mysql_ha_failure_timeout).
         type: int
       haproxy_max_replica_lag:
         description:
