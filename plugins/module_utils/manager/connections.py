@@ -11,6 +11,7 @@ After login this module owns the socket: a poll is one write, and one response t
   responses.
 * A broken connection wakes the loop immediately, and again when the result of the reconnect is known. This detects a
   mysqld exit within milliseconds.
+* No round starts while a new member's first connection attempt is under way: it would report that member unreachable.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, Union
 from ..errors import HaError
 from ..mysql_errors import ER
 from ..server import dialect, witness
+from ..server.administrators import read_administrators
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE, Member
 from . import probe, protocol
@@ -43,6 +45,9 @@ REACH_SECONDS = 1.0
 
 LOGIN_SECONDS = 3.0
 """Timeout for TLS and login in a worker. A loaded server or a full password hash can be slow."""
+
+FIRST_ATTEMPT_SECONDS = 2 * REACH_SECONDS + LOGIN_SECONDS
+"""How long a cluster's first round waits for the first attempts. A cluster that is being polled waits less."""
 
 RETRY_SECONDS = 1.0
 """Interval between the starts of two connection attempts to a member."""
@@ -127,7 +132,8 @@ def log_in(target: Target, sock: socket.socket) -> Established:
             asked = protocol.query(probe.WITNESS_STATEMENT)
         else:
             names = {str(row["name"]): "" for row in session.query(_SEMI_SYNC, within=LOGIN_SECONDS)}
-            asked = protocol.query(probe.statement(dialect.probe(session.version, names), names.keys()))
+            trusted = read_administrators(session, within=LOGIN_SECONDS)
+            asked = protocol.query(probe.statement(dialect.probe(session.version, names), names.keys(), trusted))
         taken = session.take_socket()
     finally:
         session.close()
@@ -191,6 +197,7 @@ class _Link:
         self.broke = False
         self.attempt_at = 0.0
         self.turn = 0
+        self.awaited_until = 0.0
 
 
 class Links:
@@ -217,11 +224,13 @@ class Links:
     def set(self, cluster: str, targets: Sequence[Target]) -> None:
         """Set the members to poll for a cluster, keeping the connections to unchanged ones."""
         existing = {link.target: link for link in self._clusters.get(cluster, [])}
+        awaited_until = self._clock() + (REACH_SECONDS if existing else FIRST_ATTEMPT_SECONDS)
         links = []
         for target in targets:
             link = existing.pop(target, None)
             if link is None:
                 link = _Link(cluster, target)
+                link.awaited_until = awaited_until
                 self._attempt(link)
             links.append(link)
         for link in existing.values():
@@ -239,13 +248,13 @@ class Links:
                 link.asked = None
 
     def ask(self, cluster: str, deadline: float) -> bool:
-        """Start a polling round. Return False if one is already in progress.
+        """Start a polling round. Return False if one is already in progress, or a new member is still connecting.
 
         :param deadline: seconds to wait for the responses.
         """
-        if cluster in self._open:
-            return False
         now = self._clock()
+        if cluster in self._open or any(now < link.awaited_until for link in self._clusters.get(cluster, ())):
+            return False
         opened = _OpenRound(cluster, now)
         self._open[cluster] = opened
         for link in self._clusters.get(cluster, ()):
@@ -435,7 +444,7 @@ class Links:
     def _failed(self, link: _Link, kind: str, message: str, number: int = 0) -> None:
         """Record a failed connection attempt and schedule the next one."""
         self._close(link)
-        link.failure = (kind, message, number)
+        link.failure, link.awaited_until = (kind, message, number), 0.0
         if link.broke:
             link.broke = False
             self._events.append(ConnectionChanged(link.cluster, link.name, message))
@@ -564,7 +573,7 @@ class Links:
         self._selector.register(sock, selectors.EVENT_READ, link)
         self._set_state(link, _READY, STUCK_SECONDS)
         self._events.append(ConnectionChanged(link.cluster, link.name, "connected"))
-        link.broke = False
+        link.broke, link.awaited_until = False, 0.0
 
     def _drain_wakeups(self) -> None:
         try:

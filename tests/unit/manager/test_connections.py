@@ -7,6 +7,7 @@ import shutil
 import socket
 import ssl
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -74,7 +75,7 @@ class World:
 
     def tick(self, deadline: float = TIMEOUT) -> dict[str, Any]:
         self.events = [e for e in self.events if not isinstance(e, Round)]
-        assert self.links.ask("ledger", deadline)
+        self.until(lambda: self.links.ask("ledger", deadline), "the start of the round")
         ended = self.until(lambda: next((e for e in self.events if isinstance(e, Round)), None), "the round")
         return dict(ended.answers)
 
@@ -355,3 +356,25 @@ def test_unsolicited_response_closes_connection(world: World) -> None:
     held[0].send(b"\x05\0\0\x01\xff\x53\x04no")
     world.events = []
     world.until(lambda: [e for e in world.events if isinstance(e, ConnectionChanged) and e.why == "no"], "the end")
+
+
+@pytest.mark.parametrize("completes", [True, False])
+def test_first_round_waits_a_limited_time_for_a_slower_login(world, make, completes):
+    proceed, skipped = threading.Event(), [0.0]
+
+    def log_in(target, sock):
+        if target.member.name == "db1":
+            proceed.wait(TIMEOUT)
+        return connections.log_in(target, sock)
+
+    world.links.close()
+    world.links = Links(log_in=log_in, clock=lambda: time.monotonic() + skipped[0])
+    make(1), make(2)
+    world.connected("db2")
+    assert not world.links.ask("ledger", TIMEOUT)
+    if completes:
+        proceed.set()
+    else:
+        skipped[0] = connections.FIRST_ATTEMPT_SECONDS
+    assert isinstance(world.tick()["db1"], Sample if completes else PollFailure)
+    proceed.set()
