@@ -12,11 +12,9 @@ from ..errors import HaError
 from ..server import dialect, witness
 from ..server.deadline import Deadline
 from ..server.session import Session, Statement, get_dialect
-from ..server.settings import MAXIMUM_TIMEOUT_MS
+from ..server.settings import DEFERRED_SYNC, MAXIMUM_TIMEOUT_MS
 
 POLL_EVERY = 0.05
-DEFERRED_SYNC = 9973
-"""sync_relay_log while a replica fetches a backlog. An unusual number, so that it is known to stand for 1."""
 _SYNC = "CAST(@@GLOBAL.sync_relay_log AS SIGNED)"
 """IF() of a signed and an unsigned number is a DECIMAL, which SET refuses."""
 _STATUS = "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME = %s"
