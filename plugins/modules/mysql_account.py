@@ -148,6 +148,8 @@ notes:
     enables events in any schema and keeps their definers. CREATE USER is for C(ALTER USER ... ACCOUNT LOCK) on the
     account of a replica that is taken out of service; MySQL has no narrower privilege for that. SELECT (Host),
     SELECT (User) and SELECT (account_locked) on C(mysql.user) show whether it is locked, but no password hash.
+    SELECT (Super_priv) there, and SELECT on C(mysql.global_grants) and C(mysql.role_edges), show whether a named lock
+    is held by an application, and which accounts may use the admin port.
     SELECT (User), SELECT (Db), SELECT (Table_name) and SELECT (Table_priv) on C(mysql.tables_priv) show which accounts
     may report a primary's semi-sync state. SELECT on C(performance_schema) and C(lossless_ha) reads state. INSERT on
     C(lossless_ha.term) appends membership records but cannot change them. INSERT and UPDATE on
@@ -168,10 +170,12 @@ notes:
     C(performance_schema) reads the state, the connected clients, and the status of the peers' receivers.
     SERVICE_CONNECTION_ADMIN allows the admin port. CONNECTION_ADMIN keeps it connected under C(offline_mode), and kills
     application sessions (C(KILL)) when the lease has expired. Together with it, SYSTEM_VARIABLES_ADMIN sets
-    C(offline_mode) and C(super_read_only) to fence a demoted primary, and is used for nothing else."
-  - "V(clone): BACKUP_ADMIN lets a new server clone this one."
+    C(offline_mode) and C(super_read_only) to fence a demoted primary, and is used for C(max_connections) while the
+    host's root user logs in to a full server. SELECT (Host), SELECT (User) and SELECT (Super_priv) on C(mysql.user),
+    and SELECT on C(mysql.global_grants) and C(mysql.role_edges), show whether an application holds a named lock."
+  - "V(clone): BACKUP_ADMIN lets a new server clone this one. SERVICE_CONNECTION_ADMIN allows the admin port."
   - "V(replication): REPLICATION SLAVE lets one replica replicate from this server. Each replica has its own account, so
-    that it can be locked out alone."
+    that it can be locked out alone. SERVICE_CONNECTION_ADMIN allows the admin port, which clients cannot fill."
   - "V(backup): BACKUP_ADMIN lets a backup host clone this server, and blocks DDL during a dump
     (C(LOCK INSTANCE FOR BACKUP)). SELECT, SHOW VIEW, TRIGGER and EVENT read everything that belongs in a backup.
     FLUSH_TABLES blocks commits briefly, so that the backup's GTID set is exact. PROCESS confirms that the dump program
@@ -199,7 +203,8 @@ notes:
     the cluster is dissolved, and DELETE unmarks a rebuilt member. EVENT lets a switchover see the scheduled events.
     XA_RECOVER_ADMIN lists the prepared XA transactions that would block a clone."
   - "V(recovery): used by a group member to log in to the others. GROUP_REPLICATION_STREAM is for group communication,
-    REPLICATION SLAVE and BACKUP_ADMIN for catching up or cloning, and CONNECTION_ADMIN for C(offline_mode)."
+    REPLICATION SLAVE and BACKUP_ADMIN for catching up or cloning, and CONNECTION_ADMIN for C(offline_mode).
+    SERVICE_CONNECTION_ADMIN allows the admin port."
   - "V(router): SELECT on C(mysql_innodb_cluster_metadata) and on three tables of C(performance_schema) lets MySQL
     Router discover the members. It registers itself with INSERT, UPDATE and DELETE on its own metadata tables, and
     UPDATE on the cluster table. These privileges are enough to bootstrap it."

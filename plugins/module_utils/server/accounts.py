@@ -40,6 +40,8 @@ ROUTER_CERTIFICATE = "lossless_certificate_expiry"
 SET_DEFINER = "{set definer}"
 """Placeholder for ``Dialect.set_definer_privilege``."""
 
+_SEES_ADMINISTRATORS = (("SELECT", "mysql.global_grants"), ("SELECT", "mysql.role_edges"))
+
 # plugins/modules/mysql_account.py documents the purpose of each privilege; a test keeps the two in sync.
 _GRANTS: dict[str, tuple[Grant, ...]] = {
     ADMIN: (
@@ -61,7 +63,8 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
             "*.*",
         ),
         ("SELECT", "performance_schema.*"),
-        ("SELECT (Host), SELECT (User), SELECT (account_locked)", "mysql.user"),
+        ("SELECT (Host), SELECT (User), SELECT (account_locked), SELECT (Super_priv)", "mysql.user"),
+        *_SEES_ADMINISTRATORS,
         ("SELECT (User), SELECT (Db), SELECT (Table_name), SELECT (Table_priv)", "mysql.tables_priv"),
         ("SELECT", f"{SCHEMA}.*"),
         ("INSERT", f"{SCHEMA}.term"),
@@ -82,9 +85,11 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         ("SELECT", f"{SCHEMA}.*"),
         ("INSERT, UPDATE", f"{SCHEMA}.heartbeat"),
         ("INSERT, UPDATE", f"{SCHEMA}.rejoin"),
+        ("SELECT (Host), SELECT (User), SELECT (Super_priv)", "mysql.user"),
+        *_SEES_ADMINISTRATORS,
     ),
-    CLONE: (("BACKUP_ADMIN", "*.*"),),
-    REPLICATION: (("REPLICATION SLAVE", "*.*"),),
+    CLONE: (("BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN", "*.*"),),
+    REPLICATION: (("REPLICATION SLAVE, SERVICE_CONNECTION_ADMIN", "*.*"),),
     BACKUP: (
         (
             "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, REPLICATION CLIENT, FLUSH_TABLES, BACKUP_ADMIN"
@@ -122,7 +127,12 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         ("SELECT, INSERT, UPDATE, DELETE", f"{SCHEMA}.*"),
         ("ALL", f"{METADATA}.*"),
     ),
-    RECOVERY: (("REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN, GROUP_REPLICATION_STREAM", "*.*"),),
+    RECOVERY: (
+        (
+            "REPLICATION SLAVE, BACKUP_ADMIN, CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, GROUP_REPLICATION_STREAM",
+            "*.*",
+        ),
+    ),
     ROUTER: (
         ("SELECT", f"{METADATA}.*"),
         ("INSERT, UPDATE, DELETE", f"{METADATA}.routers"),

@@ -217,6 +217,9 @@ NEEDED = {
     ("SELECT (User)", "mysql.user"): "SELECT User FROM mysql.user",
     ("SELECT (Host)", "mysql.user"): "SELECT Host FROM mysql.user",
     ("SELECT (account_locked)", "mysql.user"): "SELECT account_locked FROM mysql.user",
+    ("SELECT (Super_priv)", "mysql.user"): "SELECT Super_priv FROM mysql.user",
+    ("SELECT", "mysql.global_grants"): "SELECT USER FROM mysql.global_grants",
+    ("SELECT", "mysql.role_edges"): "SELECT TO_USER FROM mysql.role_edges",
     **{
         (f"SELECT ({name})", "mysql.tables_priv"): out_of_band_heartbeat.READ_SQL
         for name in ("User", "Db", "Table_name", "Table_priv")

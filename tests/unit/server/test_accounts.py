@@ -178,7 +178,7 @@ def test_column_privileges_are_compared_regardless_of_grouping() -> None:
     def differs(columns: str) -> accounts.Difference:
         return accounts.difference(desired, [*others, f"GRANT {columns} ON `mysql`.`user` TO `manager`@`%`"])
 
-    assert not differs("SELECT (`Host`, `User`, `account_locked`)")
+    assert not differs("SELECT (`Host`, `User`, `account_locked`, `Super_priv`)")
     assert differs("SELECT (`Host`, `User`)").lacking
     assert differs("SELECT (`Host`, `User`, `account_locked`, `authentication_string`)").excess == (
         ("SELECT (AUTHENTICATION_STRING)", "mysql.user"),
