@@ -6,26 +6,30 @@ lock lasts as long as its connection. That connection is therefore pinned in its
 ``wait_timeout``, so the server releases a dead holder's lock after ``LOCK_SECONDS``. A live holder sends keep-alives
 from a separate thread, whatever the run is waiting for. The keep-alive skips a connection that is executing a
 statement, because the server does not count that as idle time.
+
+MySQL lets any account take the lock. A run takes it away from an application (``lock_eviction.py``).
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import threading
 from typing import Mapping, Optional, Sequence, Union
 
 from ..errors import HaError
+from . import lock_eviction
+from .administrators import read_applications
 from .pool import Pool, in_background, in_parallel
 from .read_lock import HOLDER_TIMEOUT
-from .session import Session
+from .session import Row, Session
 from .session_variables import WAIT_TIMEOUT
 
 LOCK_SECONDS = 8
 """``wait_timeout`` of a connection that holds a lock. A dead holder's lock is released after this time."""
 
 CATCH_UP_PREFIX = "lossless_ha.catch_up."
-"""With a server_uuid, the named lock on the primary by which a switchover asks flow control to let its target catch up.
-"""
+"""With a server_uuid, the signal on the primary by which a switchover asks flow control to let its target catch up."""
 CAUGHT_UP = "done"
 """In place of the server_uuid: writes are about to be blocked, which would wait for delayed commits."""
 
@@ -41,7 +45,29 @@ def lock_name(cluster: str) -> str:
 
 def is_held(session: Session, cluster: str, *, within: float) -> bool:
     """Return whether any run holds the lock on this database server."""
-    return bool(session.one("SELECT NOT IS_FREE_LOCK(%s) AS held", (lock_name(cluster),), within=within).get("held"))
+    name = lock_name(cluster)
+    if not session.one("SELECT NOT IS_FREE_LOCK(%s) AS held", (name,), within=within).get("held"):
+        return False
+    holder = _read_holder(session, name, within)
+    return bool(holder) and holder["user"] not in read_applications(session, within=within)
+
+
+def _read_holder(session: Session, name: str, within: float) -> Row:
+    return session.one(
+        "SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, a.ATTR_VALUE AS program"
+        " FROM performance_schema.processlist p LEFT JOIN performance_schema.session_account_connect_attrs a"
+        " ON a.PROCESSLIST_ID = p.ID AND a.ATTR_NAME = 'program_name'"
+        " WHERE p.ID = IS_USED_LOCK(%s)",
+        (name,),
+        within=within,
+    )
+
+
+def _describe(holder: Row) -> str:
+    if not holder:
+        return "released in the meantime"
+    program = holder["program"] or "unknown program"
+    return f"{program} as {holder['user']} from {holder['host']} (thread {holder['thread']})"
 
 
 class Locks:
@@ -134,11 +160,10 @@ class Locks:
         """Take the lock. Return an empty string on success, otherwise a description of the holder."""
         statements = [
             ("SET SESSION wait_timeout = %s", (LOCK_SECONDS,)),
-            ("SELECT GET_LOCK(%s, %s) AS got", (self._name, wait)),
+            ("SELECT GET_LOCK(%s, %s) AS got", (self._name, 0)),
         ]
-        (row,) = session.batch(statements, within=wait + self._within)[-1]
-        if int(row.get("got") or 0) != 1:
-            holder = self._holder(session)
+        (row,) = session.batch(statements, within=self._within)[-1]
+        if not _got(row) and (holder := self._contend(session, wait)):
             session.execute("SET SESSION wait_timeout = %s", (WAIT_TIMEOUT,), within=self._within)
             return holder
         with self._mutex:
@@ -149,18 +174,35 @@ class Locks:
         self._drop(session)
         return "the lock was free, but acquiring it timed out"
 
-    def _holder(self, session: Session) -> str:
-        row = session.one(
-            "SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, a.ATTR_VALUE AS program"
-            " FROM performance_schema.processlist p LEFT JOIN performance_schema.session_account_connect_attrs a"
-            " ON a.PROCESSLIST_ID = p.ID AND a.ATTR_NAME = 'program_name'"
-            " WHERE p.ID = IS_USED_LOCK(%s)",
-            (self._name,),
-            within=self._within,
-        )
-        if not row:
-            return "released in the meantime"
-        return f"{row['program'] or 'unknown program'} as {row['user']} from {row['host']} (thread {row['thread']})"
+    def _contend(self, session: Session, wait: int) -> str:
+        """Take a lock that is in use: wait for a run, but not for an application. Return like ``_acquire``.
+
+        :raises HaError: ``locked`` if an application's session outlives its kill. That is no sign of another run, so
+            the member counts as unreachable.
+        """
+        applications = read_applications(session, within=self._within)
+        for left in range(wait, -1, -1):
+            holder = _read_holder(session, self._name, self._within)
+            # Without a holder, an application may be taking and releasing the lock in a loop.
+            if applications and (not holder or holder["user"] in applications):
+                if self._evict(session, applications):
+                    return ""
+                holder = _read_holder(session, self._name, self._within)
+                if holder.get("user") in applications:
+                    session.close()
+                    raise HaError(
+                        "locked",
+                        f"an application's session holds it, and has not ended after a KILL: {_describe(holder)}",
+                        next_step="Run again when that session has ended.",
+                    )
+            elif left and _got(session.one("SELECT GET_LOCK(%s, %s) AS got", (self._name, 1), within=1 + self._within)):
+                return ""
+        return _describe(holder)
+
+    def _evict(self, session: Session, applications: frozenset[str]) -> bool:
+        with contextlib.closing(self._pool.separate(session.name, connect_within=self._within)) as pool:
+            second = pool.session(session.name)
+            return lock_eviction.take(session, second, self._name, applications, within=self._within)
 
     # --- keep-alive --------------------------------------------------------------------------------------------------
     def _keep_alive(self) -> None:
@@ -270,6 +312,10 @@ class Locks:
         except HaError:
             session.close()
         return True
+
+
+def _got(row: Row) -> bool:
+    return int(row.get("got") or 0) == 1
 
 
 def _format_by_member(why: Mapping[str, str]) -> str:

@@ -12,7 +12,7 @@ import time
 from typing import Any, Mapping
 
 from ..gtid import GtidSet
-from . import out_of_band_heartbeat, schema, settings
+from . import out_of_band_heartbeat, schema, settings, signals
 from .session import Session
 from .state import OFF, ON, Answer, Applier, Receiver, SemiSync, ServerState, WitnessTail
 
@@ -21,8 +21,9 @@ VERSION_SUFFIX = "-witness"
 DEFAULT_PORT = 3316
 STATUS, START, STOP, FOLLOW, ACKNOWLEDGE, RESET = "STATUS", "START", "STOP", "FOLLOW", "ACKNOWLEDGE", "RESET"
 SIDECAR_LOCK = "lossless_ha.sidecar_acknowledges"
-"""A named lock that a sidecar witness holds on its database server while it acknowledges. A hint, cheap to poll."""
-SIDECAR_ACKNOWLEDGES = f"IS_USED_LOCK('{SIDECAR_LOCK}') IS NOT NULL"
+"""The signal that a sidecar witness raises on its database server while it acknowledges. A hint, cheap to poll."""
+SIDECAR_ACKNOWLEDGES = signals.raised_by_own_user(SIDECAR_LOCK)
+"""For keepers, whose account a sidecar shares."""
 
 Status = Mapping[str, Any]
 
