@@ -9,6 +9,12 @@
     - inventory_hostname in query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true)
     - inventory_hostname in query('lossless.mysql_ha.hosts', 'database', skippable=true)
 
+- name: Pin the members' addresses on a witness host
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: names
+  when: inventory_hostname in query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true)
+
 - name: Deploy the witness
   ansible.builtin.include_role:
     name: lossless.mysql_ha.witness

@@ -62,6 +62,7 @@ server_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
 server_gate_patience: 30
 server_gate_settle: 3
 server_automatic_clone: true
+server_pin_addresses: true
 server_archive_directory: /var/lib/lossless-mysql-ha/archive
 
 # --- TLS ---

@@ -231,6 +231,11 @@ argument_specs:
           - Whether an old primary or a semi-sync replica that has committed unacknowledged transactions archives them and is
             cloned without an operator. The clone account's password is then stored on the database hosts.
         type: bool
+      server_pin_addresses:
+        description:
+          - Whether a service keeps the last known addresses of members with host names in C(/etc/hosts), so that a
+            failover needs no name server.
+        type: bool
       server_archive_directory:
         description:
           - The directory of the rejoin archives, where this server's unacknowledged transactions are saved before
@@ -519,6 +524,16 @@ argument_specs:
       - Installs the collection's C(module_utils) where the services on this host import them. For the collection's
         own roles.
     options: {}
+  names:
+    short_description: Pin the addresses of the members on a host that connects to them
+    description:
+      - Installs the service C(lossless-mysql-ha-names). Does nothing if all members have IP addresses.
+    options:
+      server_pin_addresses:
+        description:
+          - Whether a service keeps the last known addresses of members with host names in C(/etc/hosts), so that a
+            failover needs no name server.
+        type: bool
   pymysql:
     short_description: Install PyMySQL on a host that connects to the servers
     description:

@@ -46,6 +46,9 @@
         - name: Write the configuration
           ansible.builtin.import_tasks: configure.yml
 
+        - name: Pin the addresses of members that have host names
+          ansible.builtin.import_tasks: names.yml
+
         - name: Start mysqld, or restart it if needed
           ansible.builtin.import_tasks: service.yml
 

@@ -198,3 +198,14 @@ __server_renewal_timer: lossless-mysql-ha-renewal.timer
 # Days. The drill overrides these with fractions.
 __server_renewal_days: "{{ server_tls_days | float }}"
 __server_renewal_before: "{{ server_tls_renew_before | float }}"
+
+__server_names_unit: lossless-mysql-ha-names
+__server_names_directory: "{{ __server_directory }}/names"
+__server_names_program: /usr/lib/lossless-mysql-ha-names/pin_addresses.py
+# A control host may have no other Python than the one that Ansible uses.
+__server_names_python: >-
+  {{ ansible_python_interpreter if ansible_python_interpreter | default('') is match('/')
+     else ansible_facts.discovered_interpreter_python | default(server_python) }}
+__server_member_names: >-
+  {{ (__server_members + query('lossless.mysql_ha.members', witnesses=true)) | map(attribute='host')
+     | reject('search', '^[0-9.]+$|:') | unique | sort }}
