@@ -16,7 +16,7 @@ from harness.cluster import Cluster
 
 CURRENT = "current"
 HEALTH_UNIT = "lossless-mysql-ha-health"
-_UNRELEASED_KEYS = ("max_write_stall",)
+_UNRELEASED_KEYS = ("max_write_stall", "failure_timeout")
 _LIBRARY = Path("/usr/lib/lossless-mysql-ha-baseline")
 
 
