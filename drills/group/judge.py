@@ -19,6 +19,7 @@ TITLES = {
     "gaps": "Each primary uses its own AUTO_INCREMENT offset",
     "cloned": "A member was cloned while writes continued",
     "in_time": "It took no longer than its limit",
+    "stayed": "The primary kept its role",
     "released": "Without the group service, MySQL's own flow control threshold is back",
     "recorded": "The manager recorded the change of primary",
     "followed": "The enabled event runs on the new primary, and the disabled one does not",

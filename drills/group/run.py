@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import sta
 
 from drills.core.checks import Check
 from drills.core.rounds import run_case, write_report
-from drills.group import cases, judge, overload
+from drills.group import cases, gray, judge, overload
 from drills.ledger import check_ledger
 from drills.paths import REPORTS
 from harness import innodb_cluster
@@ -43,6 +43,7 @@ DRILLS: Mapping[str, tuple[str, Mapping[str, cases.Case]]] = {
         "Flow control bounds the secondaries' backlog at full load, and ends with the group service",
         {"crash": overload.crash, "service_killed": overload.service_killed},
     ),
+    gray.NAME: (gray.DESCRIPTION, gray.CASES),
     "multi_primary_conflict": (
         "Two primaries change one row, and the balances stay correct",
         {"conflict": cases.conflict},
@@ -53,13 +54,16 @@ DRILLS: Mapping[str, tuple[str, Mapping[str, cases.Case]]] = {
         {"there": cases.to_the_cluster, "back": cases.to_semi_sync},
     ),
 }
-MUTANTS: Mapping[str, Mapping[str, cases.Case]] = {"cluster_complete_outage": {"by_name": cases.started_by_name}}
+MUTANTS: Mapping[str, Mapping[str, cases.Case]] = {
+    "cluster_complete_outage": {"by_name": cases.started_by_name},
+    gray.NAME: {"ignores_locks": gray.ignores_locks},
+}
 
 
 def run(scenario: str, asked: Sequence[str], mutant: str = "") -> int:
     """Run a drill and return the exit status: 0 if all checks pass."""
     description, every = DRILLS[scenario]
-    asked, began_at = asked or list(every), time.time()
+    asked, began_at = asked or (["locked"] if mutant and scenario == gray.NAME else list(every)), time.time()
     cluster = _semi_sync() if scenario == MIGRATION and "there" in asked else InnoDBCluster.open()
     version = cluster.hosts.sql(cluster.access.members[0].name, "SELECT VERSION()")
     rounds = []

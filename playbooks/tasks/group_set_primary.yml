@@ -1,5 +1,6 @@
 ---
-# Moves the primary of an InnoDB Cluster, and sets group_switched. Variable: group_tolerates, refusal codes that do not fail.
+# Moves the primary of an InnoDB Cluster, and sets group_switched. Variables: group_tolerates, refusal codes that do not fail;
+# group_move, switchover (default) or failover.
 - name: Check write access to the failover journal
   ansible.builtin.include_tasks: as_root.yml
   vars:
@@ -10,8 +11,9 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection', account='group') }}"
   lossless.mysql_ha.mysql_cluster:
-    state: switched_over
+    state: "{{ 'failed_over' if group_move | default('') == 'failover' else 'switched_over' }}"
     primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_primary') }}"
+    replace_primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replace_primary') }}"
     block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
     recovery_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
     journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"

@@ -1,5 +1,5 @@
 ---
-# Runs one switchover of an InnoDB Cluster, and writes its report.
+# Runs one switchover of an InnoDB Cluster, and writes its report. Variable: group_move, switchover (default) or failover.
 - name: Switch over and report the outcome
   block:
     - name: Switch over
@@ -20,12 +20,12 @@
       ansible.builtin.include_tasks: artifact.yml
       when: mysql_ha_topology.summary is defined and group_switched is defined
       vars:
-        artifact_name: switchover
-        artifact_title: Planned switchover
+        artifact_name: "{{ group_move | default('switchover') }}"
+        artifact_title: "{{ 'Emergency failover' if artifact_name == 'failover' else 'Planned switchover' }}"
         artifact_good: "{{ group_switched.plan is defined }}"
         artifact: >-
-          {{ {'kind': 'switchover', 'at': mysql_ha_topology.observed_at,
+          {{ {'kind': artifact_name, 'at': mysql_ha_topology.observed_at,
               'verdict': group_switched.primary ~ ' is primary' if artifact_good
                          else 'not done: ' ~ group_switched.code | default('failed'),
-              'summary': mysql_ha_topology.summary, 'topology': mysql_ha_topology, 'switchover': group_switched,
+              'summary': mysql_ha_topology.summary, 'topology': mysql_ha_topology, artifact_name: group_switched,
               'phases': group_switched.phases | default([]), 'reasons': [] if artifact_good else [group_switched.msg]} }}

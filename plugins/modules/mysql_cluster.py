@@ -24,9 +24,11 @@ options:
       - V(present) converges the cluster to the given options.
       - V(recovered) only restores service. Registered members that can join do so; the others produce a warning.
       - V(switched_over) only moves the primary to O(primary), which catches up first.
+      - V(failed_over) makes O(replace_primary) leave the group, even if it does not commit or answer. The others elect
+        its successor, which then hands over to O(primary) if that names another member.
       - V(absent) dissolves the cluster. All servers end up read-only, with the same transactions.
     type: str
-    choices: [present, recovered, switched_over, absent]
+    choices: [present, recovered, switched_over, failed_over, absent]
     default: present
   mode:
     description:
@@ -40,6 +42,12 @@ options:
         secondary with the highest priority, and among equals the most advanced.
     type: str
     default: auto
+  replace_primary:
+    description:
+      - The name of the primary to replace, required by O(state=failed_over). If it is no longer the primary, no member
+        leaves.
+    type: str
+    default: ""
   remove:
     description:
       - Members to remove from the cluster, by name. Those that no longer exist can also be given as C(host:port). A
@@ -261,9 +269,14 @@ SPEC = {
     **glue.MEMBERS_SPEC,
     **glue.TIMEOUT_SPEC,
     "login_user": {"type": "str", "default": "lossless_group"},
-    "state": {"type": "str", "choices": ["present", "recovered", "switched_over", "absent"], "default": "present"},
+    "state": {
+        "type": "str",
+        "choices": ["present", "recovered", "switched_over", "failed_over", "absent"],
+        "default": "present",
+    },
     "mode": {"type": "str", "choices": ["single_primary", "multi_primary"]},
     "primary": {"type": "str", "default": "auto"},
+    "replace_primary": {"type": "str", "default": ""},
     "remove": {"type": "list", "elements": "str", "default": []},
     "rebuild": {"type": "list", "elements": "str", "default": []},
     "expendable": {"type": "list", "elements": "str", "default": []},
@@ -308,6 +321,7 @@ def work(params, check_mode, warn):
         settings=settings.normalize(params["settings"]),
         writers=tuple(Writer(**each) for each in params["writers"]),
         ca=params["replication_ca"] or "",
+        replace_primary=params["replace_primary"],
         donor=params["donor"],
     )
     cluster = Cluster(

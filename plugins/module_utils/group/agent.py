@@ -16,60 +16,41 @@ import time
 from typing import Callable, Optional
 
 from ..errors import HaError
-from ..flow_control.backlog import DEFAULT_LIMIT
 from ..flow_control.poller import Poller
 from ..housekeeping.audit import Audit
 from ..housekeeping.facts import directories, router_certificates
 from ..server import event_states
-from ..server.pool import Pool, in_background
-from ..server.session import Login, Session
+from ..server.pool import Pool
+from ..server.session import Session
 from ..server.state import Member
 from . import (
+    connection_reserve,
     flow_control,
     health,
     heartbeat,
     host,
     metadata,
+    notices,
     read,
     recovery,
     service_report,
     settings,
     unproven_restart,
 )
-from .cluster import Cluster
+from .config import Config
+from .departure import UNLIMITED, Departure
 from .desired_state import RECOVERED, DesiredState
-from .effects import ExecutionOptions
 from .run import converge
+from .stall_watch import StallWatch
 from .state import OFFLINE, ONLINE, PREFIX, SINGLE_PRIMARY, Node, ServiceReport, Snapshot
 from .sync_record import SyncRecord
 
 _WITHIN = 2.0
 """Timeout in seconds for a poll, and for a statement that must not hold up the next one."""
-_UNLIMITED = 86400.0
-"""Timeout for a statement that may block as long as the fault lasts. Retrying it would pile up blocked threads."""
-_LEAVE_WITHIN = 3.0
-"""Seconds after which a member that was told to leave, and is still in the group, is killed."""
 _PRIMARY_POLL = 2.0
 """Seconds between two checks of the secondaries and the events by a healthy primary."""
-_ELECTION_POLL = 0.2
 _LONGEST_RETRY = 60.0
 _STATE_OF = "SELECT PROCESSLIST_STATE AS state FROM performance_schema.threads WHERE PROCESSLIST_ID = %s"
-
-
-@dataclasses.dataclass(frozen=True)
-class Config:
-    """The member ``name`` of a cluster. ``local``: the login through its socket. ``unit``: the unit of its mysqld.
-
-    ``max_lag``: seconds of lag above which Router stops using a member; 0 for no limit.
-    """
-
-    cluster: Cluster
-    name: str
-    options: ExecutionOptions
-    local: Login
-    unit: str
-    max_lag: float
-    max_failover_lag: float = DEFAULT_LIMIT
 
 
 class _Timer:
@@ -85,7 +66,7 @@ class _Timer:
 
 
 class Agent:
-    """The group service. One thread calls ``tick``, and others run ``write_heartbeats`` and ``control_flow``."""
+    """The group service. One thread calls ``tick``, and each of ``workers`` has its own."""
 
     def __init__(self, config: Config, log: Callable[[str], None]) -> None:
         self._config, self._log, cluster = config, log, config.cluster
@@ -93,6 +74,8 @@ class Agent:
         self._local = self._local_pool(consistency="EVENTUAL")
         self.audit = Audit(router_certificates)
         self._registered = False
+        """Whether the member is in the metadata, or was before they were lost."""
+        self._refused = False
         self._recover = True
         """Whether to bring the member back. False while it serves, so that an operator can take it out."""
         self._last: Optional[Node] = None
@@ -100,12 +83,12 @@ class Agent:
         """The other online members at the last check by this primary."""
         self._disk_full = self._unproven_restart = ""
         self._sync_record = SyncRecord()
-        self._problems: dict[str, str] = {}
+        self._problems: dict[str, str] = {"recovery": ""}
         self._logged: dict[str, collections.deque[str]] = collections.defaultdict(lambda: collections.deque(maxlen=8))
-        self._heartbeat_error, self._heartbeat_connection = "", 0
-        self._full, self._behind, self._no_quorum, self._leaving = _Timer(), _Timer(), _Timer(), _Timer()
-        self._stop: Optional[Callable[[], bool]] = None
-        """While STOP GROUP_REPLICATION is under way: returns whether it has ended."""
+        self._heartbeats, self._disk = heartbeat.Writer(), host.DiskProbe()
+        self._departure = Departure(cluster, config.unit, lambda: self._local_pool(consistency="EVENTUAL"), log)
+        self._watch = StallWatch(config, self._heartbeats, self._disk, self._leave, log)
+        self._full, self._behind, self._no_quorum = _Timer(), _Timer(), _Timer()
         self._primary_poll_at = self._retry_at = 0.0
         self._retry_delay = 1.0
         self._read_journals(0.0)
@@ -122,29 +105,31 @@ class Agent:
         self._peers.close()
         self._local.close()
 
+    @property
+    def workers(self) -> dict[str, Callable[[threading.Event], None]]:
+        """Return the loops without which the service must not go on, by name. Each runs until its event is set."""
+        return {"heartbeat": self._write_heartbeats, "stall-watch": self._watch_stalls, "disk-probe": self._disk.run}
+
+    def _watch_stalls(self, end: threading.Event) -> None:
+        def serving() -> Optional[Node]:
+            own = self._last
+            return own if own and own.has_quorum and self._registered and not self._departure.under_way else None
+
+        self._watch.run(serving, end)
+
     # --- the heartbeat -----------------------------------------------------------------------------------------------
-    def write_heartbeats(self, end: threading.Event) -> None:
+    def _write_heartbeats(self, end: threading.Event) -> None:
         """Write heartbeats whenever this member is a primary, with the consistency level that applications have."""
         with contextlib.closing(self._local_pool()) as pool:
-            pause = 0.0
-            while not end.wait(pause):
-                pause = heartbeat.INTERVAL
-                try:
-                    session = pool.session(self._config.name)
-                    self._heartbeat_connection = session.one("SELECT CONNECTION_ID() AS id", within=_UNLIMITED)["id"]
-                    if not (self._registered and heartbeat.write(session, within=_UNLIMITED)):
-                        pause = _ELECTION_POLL
-                    self._heartbeat_error = ""
-                except HaError as error:
-                    self._heartbeat_error = error.message
+            self._heartbeats.run(lambda: pool.session(self._config.name), lambda: self._registered, end, UNLIMITED)
 
     def _heartbeat_problem(self, own: Node) -> str:
         age = health.heartbeat_age(own)
         if not health.admits_writes(own) or (age is not None and age <= health.HEARTBEAT_OVERDUE):
             return ""
-        if self._heartbeat_error:
-            return f"its heartbeat fails: {self._heartbeat_error}"
-        state = self._session().one(_STATE_OF, (self._heartbeat_connection,), within=_WITHIN).get("state")
+        if self._heartbeats.error:
+            return f"its heartbeat fails: {self._heartbeats.error}"
+        state = self._session().one(_STATE_OF, (self._heartbeats.connection,), within=_WITHIN).get("state")
         return f"its heartbeat is blocked in the state '{state}'" if state else ""
 
     # --- flow control ------------------------------------------------------------------------------------------------
@@ -164,10 +149,33 @@ class Agent:
     def tick(self) -> None:
         """Poll the member, and act. An error is logged and reported, and the next tick starts anew."""
         try:
+            self._note("connections", connection_reserve.NOTE if self._reserve_connections() else "")
+        except HaError as error:
+            self._note("connections", error.message)
+        try:
+            self._refused = False
             self._tick()
             self._note("poll", "")
         except HaError as error:
+            self._refused = heartbeat.is_server_full(error)
             self._note("poll", error.message)
+            if error.code == "deadline_exceeded" and self._last and self._registered:
+                # A member that answers the group, but no query, could otherwise be elected.
+                with contextlib.suppress(HaError):
+                    self._set_weight(self._last, lagging=True)
+                    self._last = dataclasses.replace(
+                        self._last, variables={**self._last.variables, "member_weight": "0"}
+                    )
+
+    def _reserve_connections(self) -> bool:
+        """Make room on a full server while another member joins, or this service cannot connect to the socket."""
+        name, own = self._config.name, self._last
+        scarce = connection_reserve.is_held() or (own and own.free_connections < connection_reserve.NEEDED)
+        refused = self._refused or self._heartbeats.refused
+        if refused or (scarce and notices.read(self._peers, [name], notices.JOINING, within=_WITHIN)):
+            return connection_reserve.hold(self._peers.session(name), within=_WITHIN)
+        connection_reserve.release(lambda: self._peers.session(name))
+        return False
 
     def _note(self, topic: str, problem: str) -> None:
         """Report a problem, or its end. It is logged once, even if its cause alternates between a few errors."""
@@ -179,18 +187,22 @@ class Agent:
         self._problems[topic] = problem
 
     def _publish(self) -> ServiceReport:
+        own = self._last
         report = ServiceReport(
             self._disk_full,
             tuple(filter(None, self._problems.values())),
             self._sync_record.settings,
             self._unproven_restart,
             self.audit.report,
+            self._disk.stalled,
+            bool(own and own.has_quorum and self._registered and not own.registered),
+            self._watch.trouble,
         )
         service_report.publish(self._session(), report, within=_WITHIN)
         return report
 
     def _read_own(self) -> Node:
-        paths = directories(self._session(), within=_WITHIN)
+        self._disk.directories = paths = directories(self._session(), within=_WITHIN)
         self._disk_full = host.full_directory(paths, host.FREE_ABOVE if self._disk_full else host.FULL_BELOW)
         own = read.node(self._session(), within=_WITHIN)
         self._note("poll", "")
@@ -207,17 +219,19 @@ class Agent:
         return self._config.name in seen.nodes and recovery.is_expelled(seen.nodes[self._config.name], seen)
 
     def _tick(self) -> None:
-        # This comes first, because a server that hangs while leaving may not answer a poll.
-        if self._stop and self._last:
-            self._finish_leaving(self._last)
         own, last = self._read_own(), self._last
         self._last = own
-        self._registered = bool(own.metadata and own.metadata.instance(own.uuid))
+        self._registered = own.registered or (own.has_quorum and (self._registered or bool(own.heartbeats)))
         progressed = last is None or last.server.executed != own.server.executed
+        if progressed:
+            self._disk.progressed_at = time.monotonic()
         restarted = last is not None and own.restarted_since(last)
         if restarted or (own.state != OFFLINE and not own.has_quorum):
             self._recover = True
-        if self._stop:
+        if self._departure.under_way:
+            self._recover = True
+            self._full.held_for(False)
+            self._behind.held_for(False)
             return
         if own.has_quorum and not (self._recover and (own.server.fenced or self._is_expelled())):
             self._recover, self._retry_delay = False, 1.0
@@ -247,9 +261,12 @@ class Agent:
         node = seen.nodes.get(own.name, own)
         full_for = self._full.held_for(own.disk_full and health.has_peer_with_space(node, seen))
         behind_for = self._behind.held_for(not progressed and health.is_behind(node, seen))
-        self._set_weight(own, lagging=bool(own.disk_full) or health.lag(node, seen) > health.LAGGING)
-        if why := health.why_leave(node, seen, full_for, behind_for):
-            self._leave(why)
+        self._set_weight(
+            own, lagging=bool(own.disk_full or own.disk_stalled) or health.lag(node, seen) > health.LAGGING
+        )
+        if why := health.why_leave(node, seen, full_for, behind_for, self._config.max_write_stall):
+            self._leave(own, why)
+            self._publish()
         elif duties_due and not own.disk_full:
             self._primary_poll_at = time.monotonic() + _PRIMARY_POLL
             self._do_primary_duties(node, seen)
@@ -274,35 +291,17 @@ class Agent:
                 "events", "; ".join(event_states.follow_primary(self._session(), heartbeat.SERVES, within=_WITHIN))
             )
 
-    def _leave(self, why: str) -> None:
-        """Start to leave the group. The statement may return only when the server can write again."""
-        self._log(f"leaving the group, because {why}")
-        self._note("recovery", f"it has left the group, because {why}")
-        self._recover = True
-        self._publish()
-
-        def stop() -> None:
-            with contextlib.closing(self._local_pool(consistency="EVENTUAL")) as pool:
-                session = pool.session(self._config.name)
-                session.execute("STOP GROUP_REPLICATION", within=_UNLIMITED)
-                # Not earlier: it kills the commits that wait for space, so mysqld aborts while Router is rerouting.
-                session.execute("SET GLOBAL offline_mode = ON", within=_UNLIMITED)
-
-        self._stop = in_background(stop, "leave").done
-        self._leaving.held_for(True)
-
-    def _finish_leaving(self, own: Node) -> None:
-        if self._stop and self._stop():
-            self._stop = None
-            for timer in (self._leaving, self._full, self._behind):
-                timer.held_for(False)
-        elif self._leaving.held_for(True) >= _LEAVE_WITHIN and health.may_be_killed(own, self._snapshot()):
-            self._log("it cannot leave the group: killing mysqld")
-            host.kill(self._config.unit)
+    def _leave(self, own: Node, why: str) -> None:
+        """Start to leave the group. The stall watch calls this too, from its thread."""
+        if self._departure.start(own):
+            self._recover = True
+            self._problems["recovery"] = f"it has left the group, because {why}"
+            self._log(f"leaving the group, because {why}")
 
     # --- a member that is not serving --------------------------------------------------------------------------------
     def _try_recovery(self, own: Node) -> None:
-        if time.monotonic() < self._retry_at:
+        # A recovery occupies this thread, which must first give back the reserve.
+        if time.monotonic() < self._retry_at or connection_reserve.is_held():
             return
         seen = self._snapshot()
         if not seen.metadata or not seen.metadata.instance(own.uuid):
@@ -311,6 +310,9 @@ class Agent:
         without_quorum_for = self._no_quorum.held_for(seen.source is None)
         if own.disk_full and seen.source and not own.active:
             self._note("recovery", f"it rejoins once {host.FREE_ABOVE >> 20} MiB are free")
+            return
+        if own.disk_stalled:
+            self._note("recovery", "it rejoins once its disk responds")
             return
         if own.name not in seen.nodes:
             self._note("recovery", seen.silent[own.name].message)

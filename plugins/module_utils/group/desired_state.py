@@ -7,6 +7,7 @@ import dataclasses
 from typing import Mapping, Sequence
 
 PRESENT, RECOVERED, SWITCHED_OVER, ABSENT = "present", "recovered", "switched_over", "absent"
+FAILED_OVER = "failed_over"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,3 +44,4 @@ class DesiredState:
     donor: str = ""
     failed: frozenset[str] = frozenset()
     rebuild: frozenset[str] = frozenset()
+    replace_primary: str = ""

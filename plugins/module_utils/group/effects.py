@@ -7,7 +7,7 @@ import contextlib
 import dataclasses
 import re
 import time
-from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, TypeVar
 
 from ..clone import copy
 from ..errors import HaError
@@ -17,11 +17,11 @@ from ..server import accounts, client_sessions, differing_tables, event_states, 
 from ..server.deadline import Deadline
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
-from ..server.pool import Pool
+from ..server.pool import Pool, in_background
 from ..server.session import CloneLogin, ConnectFailed, Login, Row, Session, StatementFailed, get_dialect
 from ..server.settings import PERSISTED_BY_SHELL
 from ..sql_text import identifier
-from . import admin_api, metadata, read, settings, steps
+from . import admin_api, connection_reserve, metadata, notices, read, settings, steps
 from .host import kill
 from .preflight import PROBE_CHANNEL
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, PREFIX, RECOVERING, Node, Snapshot
@@ -31,12 +31,16 @@ Found = TypeVar("Found")
 _POLL_EVERY = 0.1
 _MEMBERSHIP_TIMEOUT = 300.0
 """Timeout in seconds for a statement that changes the group. The server's own timeouts are shorter."""
+_NOTICE_WITHIN = 3.0
+"""Seconds in which a group service acts on a notice."""
 _CONNECT_ERRORS = frozenset({ER.CONN_HOST, ER.UNKNOWN_HOST, ER.SSL_CONNECTION})
 """Cannot connect, unknown host, TLS error."""
 _TORN_RELAY_LOG = f"""SELECT 1 FROM performance_schema.replication_connection_status AS receiver
     LEFT JOIN performance_schema.replication_applier_status_by_coordinator AS applier USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = '{read.APPLIER}'
     AND (receiver.QUEUEING_TRANSACTION <> '' OR applier.LAST_ERROR_NUMBER <> 0)"""
+_HAS_DONOR = f"""SELECT 1 FROM performance_schema.replication_connection_status
+    WHERE CHANNEL_NAME = '{read.RECOVERY}' AND SERVICE_STATE = 'ON'"""
 _LOG = """SELECT DATA AS line FROM performance_schema.error_log WHERE PRIO = 'Error' AND LOGGED >= FROM_UNIXTIME(%s)
     GROUP BY DATA ORDER BY MIN(LOGGED) LIMIT 5"""
 
@@ -202,7 +206,8 @@ class Effects:
         """Test the recovery password. MySQL Shell changes it when it adds, rejoins or adopts a member."""
         member, account = self._pool.member(on), accounts.Account(user, "%", accounts.RECOVERY)
         login = dataclasses.replace(self._pool.login, user=user, password=self._options.recovery_password)
-        return accounts.password_works(member.host, member.replication_port, account, login, within=self._within)
+        # The admin port has no connection limit, and checks the password before the privilege to use it.
+        return accounts.password_works(member.host, member.port, account, login, within=self._within)
 
     def _set_recovery_channel_login(self, name: str) -> None:
         self._pool.session(name).execute(
@@ -378,6 +383,28 @@ class Effects:
         except (ConnectFailed, StatementFailed):
             return None
 
+    @contextlib.contextmanager
+    def _room_for(self, joining: str) -> Iterator[None]:
+        """Have the services of the other members keep connections free, until this one has reached its donor."""
+        served = [name for name, each in self._seen.nodes.items() if name != joining and each.report and each.active]
+
+        def has_room() -> bool:
+            return all(self._read(name).free_connections >= connection_reserve.NEEDED for name in served)
+
+        def has_donor() -> bool:
+            return bool(self._query(joining, _HAS_DONOR)) or self._read(joining).state != RECOVERING
+
+        was_scarce = not has_room()
+        notices.post(self._pool, served, notices.JOINING, joining, self._options.stall, within=self._within)
+        try:
+            if was_scarce:
+                Deadline(self._within).wait_until(has_room, 2 * _POLL_EVERY)
+            yield
+            if was_scarce:
+                Deadline(self._within).wait_until(has_donor, 2 * _POLL_EVERY)
+        finally:
+            notices.post(self._pool, served, notices.JOINING, joining, 0, within=self._within)
+
     def _join(self, step: steps.Join) -> None:
         self._detach(step.on)
         self._ensure_recovery_login(step.on)
@@ -391,9 +418,10 @@ class Effects:
         self._discard_torn_relay_log(step.on, source.holds if source else EMPTY)
         was_open = not self._read(step.on).server.offline_mode
         self._query(step.on, "SET GLOBAL offline_mode = ON")
-        self._change(step.on, "START GROUP_REPLICATION")
-        for name in others:
-            self._until(name, f"a view with {step.on}", lambda node: node.peer(member.uuid))
+        with self._room_for(step.on):
+            self._change(step.on, "START GROUP_REPLICATION")
+            for name in others:
+                self._until(name, f"a view with {step.on}", lambda node: node.peer(member.uuid))
         if was_open:
             # Router would otherwise find it ONLINE but closed for a moment.
             self._open(step)
@@ -430,6 +458,34 @@ class Effects:
         else:
             self._change(step.on, f"SELECT {PREFIX}set_as_primary(%s)", uuid)
         self._primary(step.primary)
+
+    def _step_down(self, step: steps.StepDown) -> None:
+        """Ask the primary's group service, which can also kill mysqld, and rejoins it later. Failing that, mysqld."""
+
+        def ask(seconds: float) -> None:
+            on = list(self._seen.nodes)
+            notices.post(self._pool, on, notices.STEP_DOWN, step.primary, seconds, within=_NOTICE_WITHIN)
+
+        def stop() -> None:
+            with contextlib.closing(self._pool.separate(step.primary, connect_within=self._within)) as pool:
+                pool.session(step.primary).execute("STOP GROUP_REPLICATION", within=_MEMBERSHIP_TIMEOUT)
+
+        def is_replaced() -> bool:
+            return not any(each.primary and each.server_uuid == step.server_uuid for each in self._read(step.on).view)
+
+        self._locks.drop_for_restart(step.primary)
+        ask(self._options.stall)
+        if not Deadline(_NOTICE_WITHIN).wait_until(is_replaced, _POLL_EVERY):
+            in_background(stop, "step-down")
+        if not Deadline(self._options.stall).wait_until(is_replaced, _POLL_EVERY):
+            raise HaError(
+                "group_step_failed",
+                f"{step.primary} has not left the group within {self._options.stall:g} s",
+                evidence={"member": step.primary},
+                next_step=f"Kill mysqld on {step.primary}, or power off its host. The group then elects a primary.",
+            )
+        ask(0)
+        self._primary(step.on)
 
     def _switch_mode(self, step: steps.SwitchMode) -> None:
         if step.mode == MULTI_PRIMARY:

@@ -20,7 +20,8 @@ from .state import PREFIX, Node
 
 THRESHOLDS = ("flow_control_applier_threshold", "flow_control_certifier_threshold")
 """A backlog waits in either queue: in the certifier's if writing the relay log is the slower step."""
-_OVERRIDES = tuple(Override(PREFIX + name, "/run/lossless-mysql-ha-group") for name in THRESHOLDS)
+RUN_DIRECTORY = "/run/lossless-mysql-ha-group"
+_OVERRIDES = tuple(Override(PREFIX + name, RUN_DIRECTORY) for name in THRESHOLDS)
 _POLL_EVERY = 0.5
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Optional
 
+from ..detection import DEFAULT_WRITE_STALL
 from . import recovery
 from .desired_state import RECOVERED, DesiredState
 from .state import ONLINE, SINGLE_PRIMARY, UNREACHABLE, Node, Snapshot
@@ -19,8 +20,7 @@ LAGGING = 5.0
 """Seconds of lag at which a member is reported, and comes last in an election."""
 DISK_FULL_GRACE = 2.0
 """Seconds for which a disk must be full, while another is not, before its member leaves. The manager sees it first."""
-STALL_TIMEOUT = 10.0
-"""Seconds for which a primary may commit nothing of what other members have committed."""
+NO_FREE_CONNECTION = "max_connections is reached, so new clients get error 1040"
 REPORT_GRACE = 30.0
 """Seconds after the start of a server for which a recovery waits for the report of its group service."""
 QUORUM_GRACE = 10.0
@@ -50,10 +50,26 @@ def commits(node: Node) -> Optional[bool]:
     return False if node.report else None
 
 
+def stopped_for(node: Node) -> float:
+    """Return the age of the newest heartbeat if this member has written it, and its service runs. Otherwise 0."""
+    wrote_last = node.report and node.heartbeats and node.heartbeats[-1].server_uuid == node.uuid
+    return (heartbeat_age(node) or 0.0) if wrote_last else 0.0
+
+
+def is_unregistered(node: Node) -> bool:
+    """Return whether the member's service misses it in the metadata. What this poll has read itself is newer."""
+    return bool(node.report and node.report.unregistered) and not node.registered
+
+
+def refuses_clients(node: Node) -> bool:
+    """Return whether new clients cannot reach this primary through Router."""
+    return node.connections_full or is_unregistered(node) or bool(node.trouble and node.trouble.refuses_clients)
+
+
 def backlog(node: Node, snapshot: Snapshot) -> int:
     """Return the number of the group's transactions that the member has not applied, whether received or not."""
     known = node.received
-    for each in _online_peers(node, snapshot):
+    for each in online_peers(node, snapshot):
         known |= each.server.executed
     return len(known - node.server.executed)
 
@@ -62,7 +78,7 @@ def lag(node: Node, snapshot: Snapshot) -> float:
     """Return the member's lag in seconds. It includes transactions that are queued, or could not be queued."""
     if not backlog(node, snapshot):
         return 0.0
-    newest = [each.heartbeats[-1].written_at for each in _online_peers(node, snapshot) if each.heartbeats]
+    newest = [each.heartbeats[-1].written_at for each in online_peers(node, snapshot) if each.heartbeats]
     if not newest or not node.heartbeats:
         return node.lag
     return max(node.lag, max(newest) - node.heartbeats[-1].written_at)
@@ -73,38 +89,41 @@ def applies_backlog(node: Node, snapshot: Snapshot) -> bool:
     return node.primary and not node.server.writable and backlog(node, snapshot) > 0
 
 
-def _online_peers(node: Node, snapshot: Snapshot) -> list[Node]:
+def online_peers(node: Node, snapshot: Snapshot) -> list[Node]:
     return [each for each in snapshot.nodes.values() if each is not node and each.has_quorum and each.peer(node.uuid)]
 
 
 def is_behind(node: Node, snapshot: Snapshot) -> bool:
     """Return whether a member with free disk space has committed everything that this one holds, and is ahead."""
-    able = (each.server.executed for each in _online_peers(node, snapshot) if not each.disk_full)
+    able = (each.server.executed for each in online_peers(node, snapshot) if not each.disk_full)
     return any(node.server.executed < executed and node.holds <= executed for executed in able)
 
 
 def has_peer_with_space(node: Node, snapshot: Snapshot) -> bool:
-    return not all(each.disk_full for each in _online_peers(node, snapshot))
+    return not all(each.disk_full for each in online_peers(node, snapshot))
 
 
-def why_leave(node: Node, snapshot: Snapshot, full_for: float, behind_for: float) -> str:
+def why_leave(
+    node: Node, snapshot: Snapshot, full_for: float, behind_for: float, limit: float = DEFAULT_WRITE_STALL
+) -> str:
     """Return why an online member must leave the group, or "". It stays unless another member would do better.
 
     :param full_for: seconds for which its disk has been full although ``has_peer_with_space``.
     :param behind_for: seconds for which it has committed nothing although ``is_behind``.
+    :param limit: of ``behind_for``; 0 for none. No cooldown applies, because another member has proved to do better.
     """
     if not node.has_quorum or not has_peer_with_space(node, snapshot):
         return ""
     if node.disk_full and full_for >= DISK_FULL_GRACE:
         return f"the disk of {node.disk_full} is full"
-    if node.primary and node.mode == SINGLE_PRIMARY and behind_for >= STALL_TIMEOUT:
-        return f"it is the primary, and has not committed for {STALL_TIMEOUT:g} s what other members have committed"
+    if node.primary and node.mode == SINGLE_PRIMARY and 0 < limit <= behind_for:
+        return f"it is the primary, and has not committed for {limit:g} s what other members have committed"
     return ""
 
 
 def may_be_killed(node: Node, snapshot: Snapshot) -> bool:
     """Return whether killing a member that fails to leave helps: it blocks writes, or the others keep quorum."""
-    source = next(iter(_online_peers(node, snapshot)), None)
+    source = next(iter(online_peers(node, snapshot)), None)
     own = source.peer(node.uuid) if source else None
     if source is None or own is None or own.state == UNREACHABLE:
         return False

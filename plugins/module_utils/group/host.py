@@ -3,8 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
-from typing import Iterable
+import tempfile
+import threading
+import time
+from typing import Iterable, Optional, Sequence
 
 from .. import commands
 from ..errors import HaError
@@ -13,6 +17,7 @@ FULL_BELOW = 4 << 20
 """Free bytes below which a disk counts as full."""
 FREE_ABOVE = 64 << 20
 """Free bytes from which a full disk counts as usable again, so that its member does not leave right after joining."""
+_PROBE_EVERY, _STALLED_AFTER = 1.25, 3.0
 
 
 def full_directory(directories: Iterable[str], needed: int) -> str:
@@ -27,6 +32,40 @@ def full_directory(directories: Iterable[str], needed: int) -> str:
         if (found.f_blocks and found.f_bavail * found.f_frsize < needed) or (found.f_files and not found.f_favail):
             return directory
     return ""
+
+
+class DiskProbe:
+    """Tells a hung disk from a member that applies nothing for another reason, by syncing a file without a name.
+
+    The service sets ``directories``, and ``progressed_at`` whenever the member has committed. While it does, nothing is
+    written.
+    """
+
+    def __init__(self) -> None:
+        self.directories: Sequence[str] = ()
+        self.progressed_at = time.monotonic()
+        self._pending: Optional[tuple[str, float]] = None
+
+    def run(self, end: threading.Event) -> None:
+        while not end.wait(_PROBE_EVERY):
+            for directory in set(self.directories) if time.monotonic() - self.progressed_at > _PROBE_EVERY else ():
+                self._pending = directory, time.monotonic()
+                # A full or hidden directory does not hang.
+                with contextlib.suppress(OSError), tempfile.TemporaryFile(dir=directory, buffering=0) as file:
+                    file.write(b"\0")
+                    os.fdatasync(file.fileno())
+                self._pending = None
+
+    @property
+    def stalled_for(self) -> float:
+        pending = self._pending
+        return time.monotonic() - max(pending[1] - _PROBE_EVERY, self.progressed_at) if pending else 0.0
+
+    @property
+    def stalled(self) -> str:
+        """Return the directory whose disk does not respond, or ""."""
+        pending = self._pending
+        return pending[0] if pending and self.stalled_for > _STALLED_AFTER else ""
 
 
 def kill(unit: str) -> None:

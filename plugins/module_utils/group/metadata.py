@@ -10,6 +10,7 @@ from ..gtid import GtidSet
 from ..mysql_errors import ER
 from ..server.accounts import METADATA
 from ..server.dialect import version_tuple
+from ..server.schema import query_if_exists
 from ..server.session import Session, StatementFailed
 from . import metadata_model
 from .preflight import is_supported_metadata
@@ -18,8 +19,10 @@ from .state import MULTI_PRIMARY, SINGLE_PRIMARY, Instance, Metadata, Node, addr
 HEARTBEAT = 60
 """Seconds between a Router's check-ins. Each is a transaction of the group, and Router's default is 5."""
 _MODES = {SINGLE_PRIMARY: "pm", MULTI_PRIMARY: "mm"}
-_MISSING_ERRORS = frozenset({ER.DBACCESS_DENIED, ER.BAD_DB, ER.TABLEACCESS_DENIED, ER.NO_SUCH_TABLE})
-"""Errors meaning that the metadata does not exist, or is not visible to this account."""
+_MISSING_ERRORS = frozenset({ER.DBACCESS_DENIED, ER.BAD_DB, ER.TABLEACCESS_DENIED, ER.NO_SUCH_TABLE, ER.VIEW_INVALID})
+"""Errors meaning that the metadata does not exist, lacks a table, or is not visible to this account."""
+_PLACEHOLDER = (1, 1, 1)
+"""The version while a dump is being loaded: until its end, each view is a placeholder that selects 1."""
 _CLUSTERS = f"SELECT cluster_name, group_name, primary_mode, clusterset_id FROM {METADATA}.v2_gr_clusters"
 _INSTANCES = f"""SELECT mysql_server_uuid AS uuid, address, addresses->>'$.grLocal' AS local,
     attributes->>'$.recoveryAccountUser' AS user, attributes->>'$.lossless_name' AS name,
@@ -33,6 +36,8 @@ def read(session: Session, *, within: float) -> Optional[Metadata]:
         version = tuple(
             session.one(f"SELECT major, minor, patch FROM {METADATA}.schema_version", within=within).values()
         )
+        if version == _PLACEHOLDER:
+            return None
         if not is_supported_metadata(version):
             return Metadata(version)
         cluster, rows = session.one(_CLUSTERS, within=within), session.query(_INSTANCES, within=within)
@@ -40,7 +45,7 @@ def read(session: Session, *, within: float) -> Optional[Metadata]:
         if error.errno in _MISSING_ERRORS:
             return None
         raise
-    if not cluster:
+    if not cluster or not isinstance(cluster["group_name"], str):
         return None
     instances = tuple(
         Instance(
@@ -66,16 +71,37 @@ def hosts_of(session: Session, user: str, *, within: float) -> list[str]:
     return [row["Host"] for row in session.query("SELECT Host FROM mysql.user WHERE User = %s", (user,), within=within)]
 
 
+def router_hosts(session: Session, user: str, *, within: float) -> list[str]:
+    """Return the hosts of the registered Routers that use this account."""
+    statement = f"SELECT address, attributes->>'$.MetadataUser' AS user FROM {METADATA}.routers"
+    rows = query_if_exists(session, statement, within=within) or ()
+    return sorted({row["address"] for row in rows if row["user"] == user})
+
+
 def recovery_host(session: Session, member: Node, within: float) -> str:
     return min(hosts_of(session, member.recovery_user, within=within), default="%")
 
 
+def _has_schema(session: Session, within: float) -> bool:
+    """Return whether the schema is intact, and only lacks a cluster."""
+    try:
+        session.query(f"SELECT 1 FROM {METADATA}.schema_version, {METADATA}.v2_instances LIMIT 0", within=within)
+        return not session.query(_CLUSTERS, within=within)
+    except StatementFailed as error:
+        if error.errno in _MISSING_ERRORS:
+            return False
+        raise
+
+
 def create(session: Session, cluster: str, primary: Node, *, within: float) -> None:
-    """Create the metadata schema unless it exists, and the cluster's row without any members."""
-    exists = "SELECT 1 FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = 'schema_version'"
-    if not session.one(exists, (METADATA,), within=within):
+    """Create what is missing of the metadata schema, and the cluster's row without any members."""
+    if not _has_schema(session, within):
         for statement in metadata_model.statements(version_tuple(session.version)):
             session.execute(statement, within=within)
+        if read(session, within=within):
+            return
+    # Members of a cluster whose row is gone would count as registered.
+    session.execute(f"DELETE FROM {METADATA}.instances", within=within)
     attributes = {
         "group_replication_group_name": primary.group_name,
         "adopted": 0,

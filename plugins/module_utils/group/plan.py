@@ -19,7 +19,7 @@ from typing import Iterator, Optional, Union
 from ..refusal import Reason, Refusal
 from ..server.state import ON, database_servers
 from . import preflight, recovery, settings, steps, switchover, writers
-from .desired_state import ABSENT, PRESENT, SWITCHED_OVER, DesiredState
+from .desired_state import ABSENT, FAILED_OVER, PRESENT, SWITCHED_OVER, DesiredState
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, RECOVERING, SINGLE_PRIMARY, UNREACHABLE, Instance, Node, Snapshot
 from .steps import Step
 
@@ -43,13 +43,23 @@ def decide(snapshot: Snapshot, desired: DesiredState, new_name: str) -> Union[Pl
         reasons.append(preflight.unreachable_members(snapshot))
     if reasons:
         return Refusal.of(reasons)
+    if desired.state == FAILED_OVER:
+        found = switchover.plan_failover(snapshot, desired.replace_primary, desired.primary)
+        if isinstance(found, Refusal):
+            return found
+        if found or not desired.primary:
+            return Plan(found)
+        desired = dataclasses.replace(desired, state=SWITCHED_OVER)
+    if desired.state == SWITCHED_OVER and (stalled := switchover.stalled_primary(snapshot, desired.primary)):
+        return stalled
     waiting = _unsettled(snapshot)
     if waiting:
         return Plan((waiting,))
     if desired.state == ABSENT:
         return _dissolve(snapshot, desired)
     if desired.state != PRESENT and not snapshot.metadata:
-        return Refusal.of([Reason("no_cluster", "these servers are not an InnoDB Cluster", {}, "Use state=present.")])
+        why = "the cluster's metadata are missing" if snapshot.formed else "these servers are not an InnoDB Cluster"
+        return Refusal.of([Reason("no_cluster", why, {}, "Run the playbook lossless.mysql_ha.site (state=present).")])
     if desired.state == SWITCHED_OVER:
         found = switchover.plan_steps(snapshot, desired.primary)
         return found if isinstance(found, Refusal) else Plan(found)

@@ -18,7 +18,7 @@ from ..server.read import read_log, read_state
 from ..server.schema import SCHEMA
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import TIMED_OUT, Member, NoAnswer
-from . import flow_control, heartbeat, metadata, service_report, settings
+from . import connection_reserve, flow_control, heartbeat, metadata, service_report, settings
 from .state import ONLINE, PREFIX, Accounts, Node, Peer, Snapshot, Tables, address
 from .writers import EVERYWHERE
 
@@ -37,6 +37,7 @@ _VIEW = """SELECT MEMBER_ID AS uuid, MEMBER_HOST AS host, MEMBER_PORT AS port, M
 _RECEIVED = f"""(SELECT RECEIVED_TRANSACTION_SET FROM performance_schema.replication_connection_status
     WHERE CHANNEL_NAME = '{APPLIER}')"""
 _WORK = f"""SELECT {_RECEIVED} AS received,
+    @@GLOBAL.max_connections - ({connection_reserve.CONNECTED}) AS free_connections,
     (SELECT COUNT(*) FROM performance_schema.threads
         WHERE NAME IN ('thread/group_rpl/THD_delayed_initialization', 'thread/group_rpl/THD_autorejoin')) AS joining,
     (SELECT COUNT_TRANSACTIONS_IN_QUEUE FROM performance_schema.replication_group_member_stats
@@ -87,6 +88,7 @@ def node(session: Session, *, within: float) -> Node:
         errors=tuple(row["message"] for row in errors),
         applier_failed=any(row["applier"] for row in errors),
         metadata=metadata.read(session, within=deadline.left),
+        free_connections=int(work["free_connections"]),
         queued=int(work["queued"] or 0),
         heartbeats=heartbeat.read(session, within=deadline.left),
         report=service_report.read(session, within=deadline.left),

@@ -18,7 +18,7 @@ from ..server.pool import Pool
 from ..server.session import Session
 from . import read, recovery, status, steps, unproven_restart
 from .cluster import Cluster
-from .desired_state import ABSENT, PRESENT, SWITCHED_OVER, DesiredState
+from .desired_state import ABSENT, FAILED_OVER, PRESENT, SWITCHED_OVER, DesiredState
 from .effects import Effects, ExecutionOptions
 from .plan import Plan, decide, holds_up_others
 from .recovery import Choice
@@ -26,6 +26,8 @@ from .state import MULTI_PRIMARY, Node, Snapshot
 
 _ROUNDS = 8
 """The maximum number of plans in one run, not counting waits."""
+_FAILOVER_POLL = 3.0
+"""Timeout in seconds for a poll in a failover, which does not need the primary's answer."""
 _DISTRUST_RECORD = "distrust"
 _LONGEST_PASSWORD = 32
 
@@ -80,6 +82,9 @@ def converge(cluster: Cluster, desired: DesiredState, options: ExecutionOptions,
 class _Run:
     def __init__(self, cluster: Cluster, pool: Pool, desired: DesiredState, options: ExecutionOptions) -> None:
         self._cluster, self._pool, self._desired, self._options = cluster, pool, desired, options
+        self._poll_within = (
+            min(options.statement, _FAILOVER_POLL) if desired.state == FAILED_OVER else options.statement
+        )
         self._began = time.monotonic()
         self._new_name = str(uuid.uuid4())
         self._locks = Locks(pool, cluster.name, within=options.statement)
@@ -98,8 +103,8 @@ class _Run:
                 node = read.with_filters(session, node, within=self._options.statement)
             return dataclasses.replace(read.with_tables(session, node), accounts=accounts)
 
-        details = None if self._desired.state == SWITCHED_OVER else more
-        return read.snapshot(self._pool, self._cluster.name, within=self._options.statement, more=details)
+        details = None if self._desired.state in (SWITCHED_OVER, FAILED_OVER) else more
+        return read.snapshot(self._pool, self._cluster.name, within=self._poll_within, more=details)
 
     def _plan(self) -> Plan:
         plan = decide(self._report.after, self._desired, self._new_name)

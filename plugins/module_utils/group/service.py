@@ -19,9 +19,10 @@ from ..server.session import Login
 from ..server.state import Member
 from ..service_log import log_plain
 from ..service_runner import EXIT_CONFIG, argument_parser
-from . import flow_control, read
-from .agent import Agent, Config
+from . import connection_reserve, flow_control, read
+from .agent import Agent
 from .cluster import Cluster
+from .config import Config
 from .effects import ExecutionOptions
 
 _TICK = 1.0
@@ -32,6 +33,9 @@ _OPTIONAL = {
     "unit": (str, "mysql"),
     "max_lag": (NUMBER, 10.0),
     "max_failover_lag": (NUMBER, DEFAULT_LIMIT),
+    "max_write_stall": (NUMBER, Config.max_write_stall),
+    "cooldown": (NUMBER, Config.cooldown),
+    "router_user": (str, ""),
     # The library's digest. It makes an update of the library a change of this file.
     "library": (str, ""),
 }
@@ -53,27 +57,32 @@ def parse(text: str, path: str) -> Config:
         unit=values["unit"],
         max_lag=float(values["max_lag"]),
         max_failover_lag=float(values["max_failover_lag"]),
+        max_write_stall=float(values["max_write_stall"]),
+        cooldown=float(values["cooldown"]),
+        router_user=values["router_user"],
     )
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser = argument_parser(None, "Keep this host's MySQL server in its InnoDB Cluster.")
-    parser.add_argument("--release", metavar="SOCKET", help="restore the flow control threshold there, and exit")
+    parser.add_argument("--release", metavar="SOCKET", help="restore the settings that it has replaced there, and exit")
     options = parser.parse_args(arguments)
     if options.release:
         pool = read.pool([Member("local", "localhost")], Login("root", unix_socket=options.release), connect_within=2.0)
         flow_control.set_threshold(lambda: pool.session("local"), None)
+        connection_reserve.release(lambda: pool.session("local"))
         return 0
     path = options.config
     end = threading.Event()
     try:
         text = read_private(path, _HOW)
         agent = Agent(parse(text, path), log_plain)
-        heartbeats = threading.Thread(target=agent.write_heartbeats, args=(end,), name="heartbeat", daemon=True)
-        heartbeats.start()
+        workers = [threading.Thread(target=run, args=(end,), name=n, daemon=True) for n, run in agent.workers.items()]
+        for worker in workers:
+            worker.start()
         threading.Thread(target=agent.control_flow, args=(end,), name="flow-control", daemon=True).start()
         threading.Thread(target=agent.audit.run, args=(end.wait,), name="audit", daemon=True).start()
-        while read_private(path, _HOW) == text and heartbeats.is_alive():
+        while read_private(path, _HOW) == text and all(worker.is_alive() for worker in workers):
             agent.tick()
             # Add jitter, so that hosts that booted together do not try to recover the group in step.
             end.wait(_TICK * random.uniform(0.5, 1.0))

@@ -13,7 +13,7 @@ from typing import Optional
 
 from ..server import host_report
 from ..server.session import LOCAL_USER, Session
-from .state import ServiceReport
+from .state import ServiceReport, Trouble
 
 _VARIABLE = "lossless_ha_group_report"
 _READ = f"""SELECT v.VARIABLE_VALUE AS report FROM performance_schema.user_variables_by_thread v
@@ -31,13 +31,17 @@ def read(session: Session, *, within: float) -> Optional[ServiceReport]:
     for row in session.query(_READ, within=within):
         try:
             values = json.loads(row["report"])
+            trouble = values.get("trouble")
             return ServiceReport(
                 str(values["disk_full"]),
                 tuple(map(str, values["problems"])),
                 str(values.get("unsynced", "")),
                 str(values.get("unproven_restart", "")),
                 host_report.from_json(values["host"]) if values.get("host") else None,
+                str(values.get("disk_stalled", "")),
+                bool(values.get("unregistered")),
+                Trouble(*(trouble[each.name] for each in dataclasses.fields(Trouble))) if trouble else None,
             )
-        except (KeyError, TypeError, ValueError):
+        except (AttributeError, KeyError, TypeError, ValueError):
             continue
     return None

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from typing import Mapping, Optional
 
 from ..gtid import EMPTY, GtidSet
@@ -106,11 +107,26 @@ class Heartbeat:
 
 
 @dataclasses.dataclass(frozen=True)
+class Trouble:
+    """What hinders a primary's clients, and what to do about it.
+
+    ``refuses_clients``: none of them can connect. ``replaces_primary``: the service moves the primary if it lasts.
+    """
+
+    cause: str
+    next_step: str = ""
+    refuses_clients: bool = False
+    replaces_primary: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
 class ServiceReport:
     """What a member's group service reports. ``disk_full``: a directory of the server that has no space left.
 
     ``unsynced``: the settings under which it did not sync its commits when it last had quorum.
     ``unproven_restart``: describes the last restart of the group by this service that may have lost commits.
+    ``disk_stalled``: a directory of the server whose disk does not respond.
+    ``unregistered``: the metadata are missing, or lack this member. The manager's account cannot read them itself.
     """
 
     disk_full: str = ""
@@ -118,6 +134,9 @@ class ServiceReport:
     unsynced: str = ""
     unproven_restart: str = ""
     host: Optional[HostReport] = None
+    disk_stalled: str = ""
+    unregistered: bool = False
+    trouble: Optional[Trouble] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -136,6 +155,7 @@ class Node:
     :param heartbeats: those that it has applied, oldest first.
     :param report: None unless its group service is running.
     :param applier_failed: whether ``errors`` has one from applying a transaction.
+    :param free_connections: how many more clients it admits.
     """
 
     server: ServerState
@@ -156,6 +176,7 @@ class Node:
     report: Optional[ServiceReport] = None
     checkpoint_age: Optional[int] = None
     applier_failed: bool = False
+    free_connections: float = math.inf
 
     @property
     def name(self) -> str:
@@ -222,6 +243,22 @@ class Node:
     @property
     def disk_full(self) -> str:
         return self.report.disk_full if self.report else ""
+
+    @property
+    def disk_stalled(self) -> str:
+        return self.report.disk_stalled if self.report else ""
+
+    @property
+    def trouble(self) -> Optional[Trouble]:
+        return self.report.trouble if self.report and self.primary else None
+
+    @property
+    def connections_full(self) -> bool:
+        return self.free_connections <= 0
+
+    @property
+    def registered(self) -> bool:
+        return bool(self.metadata and self.metadata.instance(self.uuid))
 
     @property
     def holds(self) -> GtidSet:

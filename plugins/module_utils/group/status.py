@@ -7,9 +7,10 @@ import dataclasses
 from typing import Any, Iterator, Optional, Sequence
 
 from ..gtid import EMPTY
+from ..server.accounts import METADATA
 from ..server.unfit_tables import listed
 from ..units import format_duration
-from . import health, preflight
+from . import health, preflight, stall
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, UNREACHABLE, Node, Peer, Snapshot, address
 
 OK, OK_PARTIAL = "OK", "OK_PARTIAL"
@@ -20,6 +21,7 @@ NOT_WRITABLE = "NOT_WRITABLE"
 SERVING = (OK, OK_PARTIAL, OK_NO_TOLERANCE, OK_NO_TOLERANCE_PARTIAL)
 STATES = (*SERVING, NOT_WRITABLE, NO_QUORUM, OFFLINE, UNREACHABLE, SPLIT_BRAIN)
 MISSING = "(MISSING)"
+_REFUSES_CLIENTS = "The primary commits, but new clients cannot connect to it."
 _STOPPED = {
     NOT_WRITABLE: "The group has quorum, but no primary commits.",
     NO_QUORUM: "The remaining members have no quorum: commits block.",
@@ -82,6 +84,8 @@ class Status:
     def text(self) -> str:
         not_online = sum(each.state != ONLINE for each in self.rows)
         headline = _STOPPED.get(self.state) or f"Online; {self.tolerates or 'no'} more of its members may fail."
+        if self.state == NOT_WRITABLE and any(each.mode == "R/W" for each in self.rows):
+            headline = _REFUSES_CLIENTS
         if self.state == OFFLINE and (unread := ", ".join(each.name for each in self.rows if not each.node)):
             return f"{headline} The state of {unread} is unknown."
         return headline + (f" {not_online} of {len(self.rows)} are not online." if not_online else "")
@@ -112,9 +116,9 @@ def judge(snapshot: Snapshot) -> Status:
 
 
 def _writes_fail(rows: Sequence[Row]) -> bool:
-    """Return whether no primary commits. A primary that only this observer cannot reach may well do so."""
+    """Return whether no primary serves clients. One that only this observer cannot reach may well do so."""
     primaries = [each for each in rows if each.role == "PRIMARY" and each.state == ONLINE]
-    return all(each.node and each.mode != "R/W" for each in primaries)
+    return all(each.node and (each.mode != "R/W" or health.refuses_clients(each.node)) for each in primaries)
 
 
 def _events(snapshot: Snapshot) -> Iterator[str]:
@@ -149,7 +153,7 @@ def _rows(snapshot: Snapshot, reporter: Optional[Node]) -> Iterator[Row]:
         errors = _errors(node, snapshot) if node else [snapshot.silent[member.name].message]
         left.pop(where, None)
         lag = health.lag(node, snapshot) if node and node.state == ONLINE else 0.0
-        yield Row(member.name, where, peers.get(where), node, tuple(errors), lag)
+        yield Row(member.name, where, peers.get(where), node, tuple(dict.fromkeys(errors)), lag)
     for where in left:
         yield Row(where, where, peers.get(where), None, ("it belongs to the cluster, but is not among the members",))
 
@@ -171,8 +175,13 @@ def _errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
         yield "it is writable, but is not a primary of the group"
     if node.state == ONLINE and node.server.offline_mode:
         yield "offline_mode blocks application connections"
-    if node.active and metadata and metadata.cluster and not metadata.instance(node.uuid):
+    unlisted = node.active and metadata and metadata.cluster and not metadata.instance(node.uuid)
+    if health.is_unregistered(node) and node.primary:
+        yield f"the cluster's metadata ({METADATA}) are missing or do not list it, so Router refuses new connections"
+    elif unlisted or (health.is_unregistered(node) and source and not health.is_unregistered(source)):
         yield "it is not in the metadata, so Router sends it no traffic"
+    if node.connections_full:
+        yield health.NO_FREE_CONNECTION
     if node.server.channels:
         yield "it has a replication channel in addition to the group's"
     if wrong := [*preflight.drift(node), *(f"{each} (must be no filter)" for each in node.filters)]:
@@ -183,12 +192,14 @@ def _write_errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
     """Yield why the member does not commit or apply transactions."""
     if node.disk_full:
         yield f"the disk of {node.disk_full} is full"
+    if node.disk_stalled:
+        yield f"the disk of {node.disk_stalled} does not respond"
     if node.has_quorum:
         backlog, lag = health.backlog(node, snapshot), health.lag(node, snapshot)
         if health.applies_backlog(node, snapshot):
             yield f"it was elected, and accepts writes once it has applied its backlog of {backlog} transactions"
         elif health.admits_writes(node) and health.commits(node) is False:
-            age = health.heartbeat_age(node) if node.heartbeats and node.heartbeats[-1].server_uuid == node.uuid else 0
+            age = health.stopped_for(node)
             yield "no commit has succeeded " + (f"for {format_duration(age, coarse=True)}" if age else "on it yet")
         elif node.primary and not node.server.writable:
             yield "it is the primary, but is read-only"
@@ -197,6 +208,8 @@ def _write_errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
     instance = snapshot.metadata.instance(node.uuid) if snapshot.metadata else None
     if instance and instance.hidden_for_lag and node.state == ONLINE:
         yield "Router does not use it until it has caught up"
+    if node.trouble and node.trouble.cause:
+        yield node.trouble.cause
     if node.report:
         yield from node.report.problems
         yield from node.report.host.warnings if node.report.host else ()
@@ -225,14 +238,14 @@ def next_step(status: Status, snapshot: Snapshot) -> str:
             f"{primary.name} admits applications once a second member has joined: fix the errors of the others."
             f" To serve with only one copy, run on {primary.name}: SET GLOBAL offline_mode = OFF."
         )
-    elif primary and status.state == NOT_WRITABLE:
+    elif primary and status.state == NOT_WRITABLE and not health.admits_writes(primary):
         found.append(
-            f"Look for a lock or a stalled disk on {primary.name} (SHOW PROCESSLIST, and its error log)."
-            if health.admits_writes(primary)
-            else f"Find out who set offline_mode or super_read_only on {primary.name}. Then run there:"
+            f"Find out who set offline_mode or super_read_only on {primary.name}. Then run there:"
             " SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF."
         )
-    if down:
+    elif advice := _advice_for_clients(status, snapshot):
+        found.append(advice)
+    if down and not (found and status.primary and down == status.primary.name):
         found.append(f"Start mysqld on {down}, or restore the network. Recovery is then automatic.")
     if idle := ", ".join(each.name for each in nodes if not each.report):
         found.append(f"Start lossless-mysql-ha-group on {idle}; the playbook lossless.mysql_ha.site installs it.")
@@ -248,6 +261,30 @@ def next_step(status: Status, snapshot: Snapshot) -> str:
             "Members rejoin by themselves. If one stays out, run the playbook lossless.mysql_ha.recover_cluster."
         )
     return " ".join(found)
+
+
+def _advice_for_clients(status: Status, snapshot: Snapshot) -> str:
+    """Return the one step that lets clients connect and commit again, or ""."""
+    primary = status.primary.node if status.primary else None
+    nodes = snapshot.nodes.values()
+    if any(map(health.is_unregistered, nodes)):
+        return "Run the playbook lossless.mysql_ha.site: it writes the metadata again, and bootstraps the Routers."
+    if primary and primary.trouble and primary.trouble.next_step:
+        return primary.trouble.next_step
+    stalled = primary and status.state == NOT_WRITABLE and health.commits(primary) is False
+    if primary and stalled and not primary.heartbeats:
+        return "Wait for the group service to create its heartbeat table."
+    if primary and stalled and primary.mode != MULTI_PRIMARY and stall.candidates(primary, snapshot):
+        return stall.fail_over(primary.name)
+    if hung := ", ".join(f"{each.name} ({each.disk_stalled})" for each in nodes if each.disk_stalled):
+        return f"Repair the storage of {hung}. A member that has left then rejoins by itself."
+    if primary and stalled:
+        return f"No other member can take over. To see what commits wait for, run on {primary.name}: SHOW PROCESSLIST."
+    if full := ", ".join(each.name for each in nodes if each.connections_full):
+        return f"To see which clients hold the connections, run on {full}: SELECT * FROM performance_schema.accounts."
+    ages = [each.server.clock - each.heartbeats[-1].written_at for each in nodes if each.has_quorum and each.heartbeats]
+    mute = not primary and min(ages, default=0) > health.LAGGING
+    return stall.fail_over(status.primary.name) if status.primary and mute else ""
 
 
 def as_shell(status: Status) -> dict[str, Any]:

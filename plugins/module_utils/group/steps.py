@@ -164,6 +164,15 @@ class SetPrimary(Step):
 
 
 @dataclasses.dataclass(frozen=True)
+class StepDown(Step):
+    """Make the primary leave the group. ``on`` is a secondary, because the primary may not answer."""
+
+    primary: str
+    server_uuid: str
+    template = "make {primary} leave the group, and wait for the election"
+
+
+@dataclasses.dataclass(frozen=True)
 class SwitchMode(Step):
     mode: str
     template = "switch the group to {mode}"

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The planner for a switchover within a running group. It changes nothing but the primary. Pure."""
+"""The planner for a switchover or failover within a running group. It changes nothing but the primary. Pure."""
 
 from __future__ import annotations
 
-from typing import Union
+from typing import Optional, Union
 
 from ..refusal import Refusal, refuse
 from ..server.dialect import version_tuple
-from . import steps
-from .state import MULTI_PRIMARY, ONLINE, Node, Snapshot
+from . import health, stall, steps
+from .state import MULTI_PRIMARY, ONLINE, Node, Peer, Snapshot, address
 
 
 def choose_target(snapshot: Snapshot, requested: str) -> Union[Node, Refusal]:
@@ -52,3 +52,47 @@ def plan_steps(snapshot: Snapshot, requested: str) -> Union[tuple[steps.Step, ..
     if source is None or target is source:
         return ()
     return steps.CatchUp(target.name, source.name), steps.SetPrimary(source.name, target.name)
+
+
+def _live_primary(snapshot: Snapshot) -> Optional[Peer]:
+    view = snapshot.source.view if snapshot.source and snapshot.source.mode != MULTI_PRIMARY else ()
+    return next((each for each in view if each.primary and each.state == ONLINE), None)
+
+
+def _name(peer: Peer, snapshot: Snapshot) -> str:
+    """Return the name of a member that may not answer."""
+    known = snapshot.by_uuid(peer.server_uuid) or (snapshot.metadata and snapshot.metadata.instance(peer.server_uuid))
+    by_address = {address(each.host, each.replication_port): each.name for each in snapshot.members}
+    return known.name if known and known.name else by_address.get(peer.address, peer.address)
+
+
+def stalled_primary(snapshot: Snapshot, requested: str) -> Optional[Refusal]:
+    """Refuse a switchover that would wait for a primary that does not commit, if a failover can replace it."""
+    primary = _live_primary(snapshot)
+    node = snapshot.by_uuid(primary.server_uuid) if primary else None
+    if primary is None or (node and (node.server.offline_mode or health.stopped_for(node) <= health.LAGGING)):
+        return None
+    name = _name(primary, snapshot)
+    if isinstance(plan_failover(snapshot, name, requested), Refusal):
+        return None
+    message = f"cannot switch over: the primary {name} does not {'commit' if node else 'answer'}"
+    return refuse("group_primary_stalled", message, stall.fail_over(name))
+
+
+def plan_failover(snapshot: Snapshot, replaced: str, requested: str) -> Union[tuple[steps.Step, ...], Refusal]:
+    """Return the step that replaces the named primary, whatever its state; none if it is no longer the primary."""
+    source, primary = snapshot.source, _live_primary(snapshot)
+    if source is None or source.mode == MULTI_PRIMARY:
+        return plan_steps(snapshot, requested)
+    if replaced == requested or replaced not in {each.name for each in snapshot.members}:
+        message = f"cannot fail over: replace_primary must name a member other than the new primary, not {replaced!r}"
+        return refuse("cluster_option_invalid", message, "Set mysql_ha_replace_primary to the current primary's name.")
+    if primary is None or _name(primary, snapshot) != replaced:
+        return ()
+    others = [each for each in snapshot.nodes.values() if each.name != replaced and source.peer(each.uuid)]
+    fit = [each.name for each in others if each.has_quorum and not (each.disk_full or each.disk_stalled)]
+    if not fit or requested not in ("", *fit):
+        why = f"{requested} is not" if requested else "no secondary is"
+        message = f"cannot fail over: {why} reachable and ONLINE with a working disk"
+        return refuse("no_switchover_target", message, "Check lossless.mysql_ha.status.")
+    return (steps.StepDown(fit[0], replaced, primary.server_uuid),)

@@ -41,8 +41,8 @@ def follow(known: Primary, found: status.Status, snapshot: Snapshot) -> tuple[Pr
     node = found.primary.node if found.primary else None
     if node is None or node.mode != SINGLE_PRIMARY or health.commits(node) is False or snapshot.apart:
         return known, None
-    if node.uuid == known.uuid and node.disk_full:
-        # It still commits, but is about to leave.
+    if node.uuid == known.uuid and (node.disk_full or (node.trouble and node.trouble.replaces_primary)):
+        # It still commits, but may be about to give up its role.
         return known, None
     current = Primary(node.name, node.uuid)
     if known.uuid in ("", node.uuid):
@@ -55,6 +55,8 @@ def _with_fault(known: Primary, row: status.Row) -> Primary:
     """Keep the first sign of a failure, because the later ones are its consequences. A full disk explains them all."""
     if row.node and row.node.disk_full:
         return dataclasses.replace(known, verdict=verdict.DISK_FULL, reasons=_reasons(row))
+    if row.node and row.node.trouble and row.node.trouble.replaces_primary:
+        return dataclasses.replace(known, verdict=verdict.DEGRADED, reasons=_reasons(row))
     # A mysqld that has restarted is still in the group's view for some seconds.
     if known.verdict or (row.state == ONLINE and (row.node is None or row.node.active)):
         return known

@@ -53,7 +53,9 @@ def entry(
         state, writes = verdict.UNKNOWN, readiness.UNKNOWN
     elif found.state == status.NOT_WRITABLE and primary:
         state = verdict.DISK_FULL if primary.disk_full else verdict.DEGRADED
-        writes = readiness.WAITING if health.admits_writes(primary) else readiness.CLOSED
+        writes = (
+            readiness.WAITING if health.admits_writes(primary) and not health.commits(primary) else readiness.CLOSED
+        )
     elif found.state not in status.SERVING:
         state, writes = verdict.DEAD, readiness.CLOSED
     else:

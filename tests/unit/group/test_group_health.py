@@ -65,7 +65,7 @@ def managed(snapshot, before=None, now=1000.0):
             "waiting",
             "degraded",
             "no commit has succeeded for 23 s",
-            "Look for a lock",
+            "Run the playbook lossless.mysql_ha.failover with -e mysql_ha_replace_primary=db1.",
         ),
         (member(1, heartbeats=beat(1, 23), report=FULL), "waiting", "disk_full", "/var/lib/mysql is full", "Free disk"),
         (member(1, heartbeats=beat(1, 23), report=None), "unknown", "degraded", "no heartbeat", "Start lossless"),

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""How the group service takes its own member out of the group. The others then elect a primary if they need one."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import threading
+import time
+from typing import Callable
+
+from ..errors import HaError
+from ..server.pool import Pool, in_background
+from ..server.session import ConnectFailed
+from . import health, host, read
+from .cluster import Cluster
+from .state import Node
+
+UNLIMITED = 86400.0
+"""Timeout for a statement that may block as long as the fault lasts. Retrying it would pile up blocked threads."""
+_LEAVE_WITHIN = 3.0
+"""Seconds after which a member that was told to leave, and is still in the group, is killed."""
+_WITHIN = 2.0
+
+
+class Departure:
+    """Any thread may start it. ``local`` opens a pool for the member's socket. ``unit``: the unit of its mysqld."""
+
+    def __init__(self, cluster: Cluster, unit: str, local: Callable[[], Pool], log: Callable[[str], None]) -> None:
+        self._cluster, self._unit, self._local, self._log = cluster, unit, local, log
+        self._running = threading.Lock()
+
+    @property
+    def under_way(self) -> bool:
+        return self._running.locked()
+
+    def start(self, own: Node) -> bool:
+        """Start to leave. Return False if the member is leaving already."""
+        if not self._running.acquire(blocking=False):
+            return False
+        threading.Thread(target=self._supervise, args=(own,), name="departure", daemon=True).start()
+        return True
+
+    def _stop(self, name: str) -> None:
+        """Stop Group Replication. The statement may return only when the server can write again."""
+        with self._cluster.pool() as network, contextlib.closing(self._local()) as local:
+            try:
+                # Unlike the socket, the admin port has no connection limit.
+                session = network.session(name)
+            except ConnectFailed:
+                session = local.session(name)
+            session.execute("STOP GROUP_REPLICATION", within=UNLIMITED)
+            # Not earlier: it kills the commits that wait for space, so mysqld aborts while Router is rerouting.
+            session.execute("SET GLOBAL offline_mode = ON", within=UNLIMITED)
+
+    def _supervise(self, own: Node) -> None:
+        try:
+            stop = in_background(lambda: self._stop(own.name), "leave")
+            while concurrent.futures.wait([stop], _LEAVE_WITHIN).not_done:
+                if self._kill_if_in_group(own):
+                    concurrent.futures.wait([stop], 10 * _LEAVE_WITHIN)
+                    return
+            if error := stop.exception():
+                self._log(str(error))
+                time.sleep(_LEAVE_WITHIN)
+                self._kill_if_in_group(own)
+        finally:
+            self._running.release()
+
+    def _kill_if_in_group(self, own: Node) -> bool:
+        cluster = self._cluster
+        others = [each for each in cluster.members if each.name != own.name]
+        try:
+            with contextlib.closing(read.pool(others, cluster.login, connect_within=_WITHIN)) as pool:
+                if not health.may_be_killed(own, read.snapshot(pool, cluster.name, within=_WITHIN)):
+                    return False
+            self._log("it cannot leave the group: killing mysqld")
+            host.kill(self._unit)
+        except HaError as error:
+            self._log(error.message)
+            return False
+        return True
