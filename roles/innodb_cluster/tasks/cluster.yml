@@ -18,7 +18,10 @@
     # The group service joins instead: it compares GTID sets first, and can also bootstrap a group.
     # MySQL's own rejoin waits five minutes between two attempts, and cannot be interrupted during one.
     settings: >-
-      {{ {'start_on_boot': 'OFF', 'autorejoin_tries': 0} | combine(lookup('lossless.mysql_ha.value', 'innodb_cluster_settings')) }}
+      {{ {'start_on_boot': 'OFF', 'autorejoin_tries': 0}
+         | combine({'member_expel_timeout': lookup('lossless.mysql_ha.derived', 'detection').expel_timeout}
+                   if mysql_ha_failure_timeout is defined else {})
+         | combine(lookup('lossless.mysql_ha.value', 'innodb_cluster_settings')) }}
     writers: "{{ lookup('lossless.mysql_ha.value', 'innodb_cluster_writers') }}"
     recovery_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
     replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
