@@ -12,7 +12,8 @@
         required_topology: semi_sync
         required_instead: >-
           A group elects its primary itself. If it has lost quorum, run the playbook lossless.mysql_ha.recover_cluster;
-          to choose the primary, run lossless.mysql_ha.switchover.
+          to choose the primary, run lossless.mysql_ha.switchover; to replace one that does not commit, set mysql_ha_replace_primary.
+      when: not mysql_ha_replace_primary | default('', true)
 
 - name: Run an emergency failover
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
@@ -27,3 +28,11 @@
       vars:
         failover_mode: emergency
       ansible.builtin.include_tasks: tasks/failover.yml
+      when: not cluster_is_group
+
+    - name: Replace the primary of the group
+      run_once: true
+      vars:
+        group_move: failover
+      ansible.builtin.include_tasks: tasks/group_switchover.yml
+      when: cluster_is_group

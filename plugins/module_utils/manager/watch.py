@@ -695,7 +695,8 @@ class Manager:
             raise HaError(
                 "group_elects_itself",
                 f"{name} is an InnoDB Cluster: it elects its own primary, and the manager only monitors it",
-                next_step="To move the primary, run the playbook lossless.mysql_ha.switchover.",
+                next_step="To move the primary, run the playbook lossless.mysql_ha.switchover. If it does not commit,"
+                " run the playbook lossless.mysql_ha.failover with -e mysql_ha_replace_primary=NAME.",
             )
         if found is None:
             raise HaError(
