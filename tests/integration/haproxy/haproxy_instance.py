@@ -168,6 +168,8 @@ class Instance:
             "haproxy_writer_port": self.writer,
             "haproxy_reader_port": self.reader,
             "haproxy_max_connections": 200,
+            "haproxy_check_interval": 0.3,
+            "haproxy_check_failures": 5,
             "__haproxy_plan": {
                 "listen_addresses": addresses,
                 "servers": [member.server() for member in members],
