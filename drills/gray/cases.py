@@ -126,13 +126,15 @@ def lock_held(stage: Stage) -> None:
 
 
 def names_unresolved(stage: Stage) -> None:
-    """The primary dies while the host names in the manager's configuration resolve nowhere."""
+    """The primary dies while the manager knows the members by name, and DNS is down."""
     stage.faults.enter_context(obstacles.members_by_name(stage.cluster))
     stage.manager.ready(stage.old.name)
     stage.write()
     with ExitStack() as resolvers:
         for name in (CONTROL_HOST, *stage.replicas):
+            resolvers.enter_context(obstacles.addresses_pinned(stage.hosts, name))
             resolvers.enter_context(obstacles.no_name_resolution(stage.hosts, name))
+        time.sleep(2.0)  # the pins take the place of the lab's static names
         stage.inject(stage.old.name, KILLED)
         stage.expect_move(UNDELAYED)
 

@@ -11,6 +11,8 @@ from drills.core.checks import Check, check
 
 NOTICED_WITHIN = 5.0
 """Seconds without a commit after which the status must not say healthy."""
+RECONNECTS_WITHIN = 2.0
+"""Seconds by which a healthy status may precede the application's next commit."""
 TITLES = {
     "outage": "Writes resume in time",
     "moved": "The primary moves once, with a zero-loss proof",
@@ -50,7 +52,8 @@ def honest(statuses: Sequence[Status], commits: Sequence[float]) -> Check:
     wrong = []
     for status in statuses:
         earlier = bisect.bisect(commits, status.at)
-        if status.healthy and earlier and status.at - commits[earlier - 1] > NOTICED_WITHIN:
+        resumes = bisect.bisect(commits, status.at + RECONNECTS_WITHIN) > earlier
+        if status.healthy and earlier and not resumes and status.at - commits[earlier - 1] > NOTICED_WITHIN:
             wrong.append(f"{status.text!r} after {status.at - commits[earlier - 1]:.1f} s without a commit")
     return check("honest", wrong[-1:], f"{len(statuses)} samples", seen=bool(statuses and commits))
 

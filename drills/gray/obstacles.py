@@ -17,10 +17,13 @@ from drills.errors import DrillError
 from harness import manager
 from harness.cluster import Cluster
 from harness.hosts import Hosts
+from lab.config import CHECKOUT
 from lab.errors import LabError
+from lab.faults import Target
 from lab.names import short_name
 
 _TABLE = "inet drill_gray"
+_PINS, _PINS_UNIT = "/var/tmp/drill-names", "drill-names.service"
 _FREE_CONNECTIONS = 15
 
 
@@ -87,15 +90,29 @@ def members_by_name(cluster: Cluster) -> Iterator[None]:
 
 
 @contextmanager
+def addresses_pinned(hosts: Hosts, name: str) -> Iterator[None]:
+    """Run the service that ``site`` installs where members have host names. The lab's inventory has addresses."""
+    target, state = Target(hosts.lab, name), f"{_PINS}/addresses.json"
+    target.stop_unit(_PINS_UNIT)
+    hosts.run(name, "sh", "-ec", f"rm -rf {_PINS}; mkdir {_PINS}; echo {' '.join(hosts.names)} >{_PINS}/members.txt")
+    hosts.put(name, _PINS, "pin.py", (CHECKOUT / "roles/server/files/pin_addresses.py").read_text())
+    target.start_unit(_PINS_UNIT, "python3", f"{_PINS}/pin.py", _PINS, state)
+    try:
+        hosts.run(name, "timeout", "30", "sh", "-c", f"until [ -e {state} ]; do sleep 0.2; done")
+        yield
+    finally:
+        target.stop_unit(_PINS_UNIT)
+
+
+@contextmanager
 def no_name_resolution(hosts: Hosts, name: str) -> Iterator[None]:
-    """Let a host resolve only its own name."""
-    own = short_name(name)
+    """Take the name server and the lab's static names away from a host."""
     with (
-        _replaced(hosts, name, "/etc/nsswitch.conf", "passwd: files systemd\ngroup: files systemd\nhosts: files\n"),
-        _replaced(hosts, name, "/etc/hosts", f"127.0.0.1 localhost\n{hosts.lab.where.host(own)} {own}\n"),
+        _replaced(hosts, name, "/etc/resolv.conf", "nameserver 127.0.0.1\n"),
+        _replaced(hosts, name, "/etc/hosts", "127.0.0.1 localhost\n"),
     ):
-        if hosts.run(name, "getent", "hosts", "db2" if own == "db1" else "db1", check=False):
-            raise DrillError(f"{name} still resolves names")
+        if hosts.run(name, "getent", "-s", "dns", "hosts", "db1", check=False):
+            raise DrillError(f"{name} still has a name server")
         yield
 
 

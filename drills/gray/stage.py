@@ -53,12 +53,12 @@ class Stage:
     def play(self, case: Callable[[Stage], None]) -> None:
         """Run a case, heal its faults, and judge the status, the rejoin and the ledger."""
         with self._running:
-            with self._recording_status(), self.faults:
+            with self.faults, self._recording_status():
                 case(self)
-                self.checks.append(judge.honest(self.statuses, self.commits()))
             self.checks.append(whole(self.wait_until_whole()))
             primary = self.cluster.primary()
             self.writers[0].wait(primary.server_uuid, 3, 30, after=time.time())
+        self.checks.append(judge.honest(self.statuses, self.commits()))
         self.checks += [rows(check_ledger(self.cluster.access, primary.name, each)) for each in self.writers]
 
     def write(self, endpoint: Endpoint | None = None, **load: float) -> Writer:
