@@ -9,6 +9,7 @@ minor_changes:
     primary, with the full proof. The history shows the command with the trigger ``failover``.
   - The manager no longer gives up after five failed attempts, and a failed failover needs no acknowledgement before the next one.
   - A failover prefers a replica whose keeper works, and does not wait for a stalled replica that the quorum does not need.
+  - The manager fences an old primary whose keeper is not running.
 bugfixes:
   - The status is no longer healthy while the primary refuses connections, or a proxy cannot reach it.
   - The status names the observed cause of blocked commits and one command, instead of a list of possible causes.

@@ -15,6 +15,8 @@ A replica with source-side semi-sync enabled applies nothing, so the manager dis
 
 A replica that missed a change of primary is repointed, or stopped if it is ahead of the new primary. If the failover
 deregistered it, it is then registered again like an old primary.
+
+An old primary is fenced by its keeper, or by the manager if it has none.
 """
 
 from __future__ import annotations
@@ -144,3 +146,14 @@ def _following(term: TermRow, answers: Mapping[str, Answer]) -> set[str]:
 def retry_delay(refused: int, longest: float = RETRY_MAX) -> float:
     """Return the seconds until the next attempt, after ``refused`` refusals."""
     return min(RETRY_FIRST * 2.0 ** max(refused - 1, 0), longest)
+
+
+def old_primaries_to_fence(term: TermRow, answers: Mapping[str, object]) -> tuple[str, ...]:
+    """Return the members that still serve as the primary of an earlier term, and have no keeper."""
+    return tuple(
+        name
+        for name, each in answers.items()
+        if isinstance(each, Sample) and each.writable and not each.offline and not each.keeper_runs
+        if each.term and each.term.term < term.term and each.term.primary_uuid == each.server_uuid != term.primary_uuid
+        if term.entry(each.server_uuid)
+    )

@@ -35,6 +35,7 @@ from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
 from .failover_connections import FailoverConnections
+from .fence import fence_old_primary
 from .full_check import FullChecks, RunCheck, run_full_check
 from .groups import Groups, explained
 from .history import MANAGER, History
@@ -534,13 +535,19 @@ class Manager:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
     def _check_sources(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Repoint the replicas that missed a change of primary, while the primary is healthy."""
+        """Fence or repoint the members that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
         allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
-        names = auto_repair.replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
+        names: Sequence[str] = ()
+        repair = functools.partial(self._follow, cluster)
+        if term is not None and allowed:
+            if names := auto_repair.old_primaries_to_fence(term, tick.answers):
+                repair = functools.partial(fence_old_primary, config, term=term)
+            else:
+                names = auto_repair.replicas_to_repoint(term, tick.answers)
         if names and self._current_holds(cluster, now):
             names = ()
-        self._repointer.tick(config.name, names, functools.partial(self._follow, cluster))
+        self._repointer.tick(config.name, names, repair)
 
     def _follow(self, cluster: _Cluster, member: str) -> str:
         asked = MemberOperation(member, FOLLOW, MANAGER, "it is not replicating from the primary")

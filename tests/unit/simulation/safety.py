@@ -106,8 +106,11 @@ class Safety:
             raise Violation("lease", f"{server.name} holds the lease; connected in the last {LEASE} s: {recent}")
 
     def check_fenced(self) -> None:
-        """Guarantee 3: an old primary stops accepting writes once it can reach a member that knows its successor."""
-        demoted = [server.name for server in self._servers.values() if server.serves and self._knows_better(server)]
+        """Guarantee 3: an old primary stops accepting writes once it can reach a member that knows its successor.
+
+        Without a keeper that takes a manager which reaches it: see ``test_write_stalls.py``.
+        """
+        demoted = [s.name for s in self._servers.values() if s.serves and s.keeper_runs and self._knows_better(s)]
         self._demoted_since = {name: self._demoted_since.get(name, self._scheduler.now) for name in demoted}
         for name, since in self._demoted_since.items():
             if self._scheduler.now - since > FENCED_WITHIN:

@@ -68,6 +68,11 @@ def test_stalled_replica_that_the_quorum_does_not_need_delays_nothing():
         assert outage(history.run(dataclasses.replace(FIVE, faults=faults)), "crash") > 8
 
 
+def test_manager_fences_an_old_primary_without_a_keeper_so_that_the_next_failover_works():
+    found = run(FIVE, Fault("stop_keeper", lasts=30), Fault("hang", lasts=4), Fault("crash", lasts=5, after=12))
+    assert found.promotions == 2 and "the manager has fenced it" in found.describe(full=True)
+
+
 def advised(request, observation):
     """Return the runs that a refusal of this request advises; None if it is not refused."""
     found = plan.check_preconditions(request, observation, diagnose(observation))
