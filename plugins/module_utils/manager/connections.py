@@ -85,10 +85,11 @@ class Target:
 
 @dataclasses.dataclass(frozen=True)
 class Established:
-    """An established connection: its socket and the query packet to send in each tick."""
+    """An established connection: its socket, the query packet to send in each tick, and its detailed form."""
 
     sock: socket.socket
     question: bytes
+    detailed: bytes = b""
 
 
 LogIn = Callable[[Target, socket.socket], Established]
@@ -129,15 +130,16 @@ def log_in(target: Target, sock: socket.socket) -> Established:
     )
     try:
         if witness.is_witness(session):
-            asked = protocol.query(probe.WITNESS_STATEMENT)
+            asked, detailed = protocol.query(probe.WITNESS_STATEMENT), b""
         else:
             names = {str(row["name"]): "" for row in session.query(_SEMI_SYNC, within=LOGIN_SECONDS)}
             trusted = read_administrators(session, within=LOGIN_SECONDS)
-            asked = protocol.query(probe.statement(dialect.probe(session.version, names), names.keys(), trusted))
+            statement = functools.partial(probe.statement, dialect.probe(session.version, names), names.keys(), trusted)
+            asked, detailed = protocol.query(statement()), protocol.query(statement(detailed=True))
         taken = session.take_socket()
     finally:
         session.close()
-    return Established(taken, asked)
+    return Established(taken, asked, detailed)
 
 
 # --- events ----------------------------------------------------------------------------------------------------------
@@ -187,7 +189,8 @@ class _Link:
         self.state = _IDLE
         self.token = 0
         self.sock: Optional[socket.socket] = None
-        self.question = b""
+        self.question = self.detailed = b""
+        self.asked_details = False
         self.parser = protocol.AnswerParser()
         self.reader = probe.Reader(self.name)
         self.asked: Optional[_OpenRound] = None
@@ -344,17 +347,19 @@ class Links:
         if not opened.waiting:
             self._finish(opened, now)
 
-    def _send(self, link: _Link) -> bool:
+    def _send(self, link: _Link, *, details: bool = True) -> bool:
         """Send the poll query and return whether that worked. It fits the buffer: nothing else is in flight."""
         sock = link.sock
         if sock is None:
             return False
+        link.asked_details = details and bool(link.detailed) and link.reader.takes_details(self._clock())
+        question = link.detailed if link.asked_details else link.question
         try:
-            sent = sock.send(link.question)
+            sent = sock.send(question)
         except (OSError, ValueError) as error:
             self._broken(link, str(error))
             return False
-        if sent < len(link.question):
+        if sent < len(question):
             self._broken(link, "the query did not fit into the socket buffer")
             return False
         return True
@@ -392,6 +397,9 @@ class Links:
         """
         if not link.pending:
             raise ValueError(answer.message if isinstance(answer, protocol.Failed) else "unsolicited response")
+        if isinstance(answer, protocol.Failed) and link.asked_details and answer.errno != ER.SERVER_SHUTDOWN:
+            self._send(link, details=False)  # failure detection does not depend on the details
+            return
         link.pending = False
         if isinstance(answer, protocol.Failed):
             silence = PollFailure(link.name, link.asked_at, now, FAILED, f"{link.name}: {answer.message}", answer.errno)
@@ -567,7 +575,7 @@ class Links:
     def _on_logged_in(self, link: _Link, opened: Established) -> None:
         sock = opened.sock
         sock.setblocking(False)
-        link.sock, link.question = sock, opened.question
+        link.sock, link.question, link.detailed = sock, opened.question, opened.detailed
         link.parser = protocol.AnswerParser()
         link.failure = (TIMED_OUT, f"{link.name}: not polled yet", 0)
         self._selector.register(sock, selectors.EVENT_READ, link)
