@@ -22,7 +22,7 @@ PLATFORMS = {
 }
 DEPLOYMENT = "Deployment and playbooks"
 _FEATURES = {
-    "simulation": "Simulation",
+    "simulation /model/": "Simulation",
     "witness": registry.WITNESSES,
     "distance two_cities": registry.SITES,
     "disaster /recovery/": registry.DISASTER,
@@ -97,6 +97,8 @@ def _long_tests() -> Iterator[Step]:
             arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
             group = path if file.parent.name == "system" else ""
             yield Step(_feature(path), arguments, group, variables=_LABS.get(file.name, ()))
+            if file.parent.name == "model":
+                yield Step(_feature(path), arguments, group, SID_84, PLATFORMS[SID_84])
 
 
 def _deployment() -> Iterator[Step]:
