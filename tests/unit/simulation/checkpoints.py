@@ -25,7 +25,7 @@ def check_relay_logs(server: Server, fault: str) -> None:
         channel.cut_relay_log(len(channel.relay) // 2)
     report = RelayLogReport(
         server.uuid,
-        gtid_set(channel.retrieved),
+        channel.retrieved_gtids,
         "its relay log is damaged" if fault == "damaged" else "",
         server.transactions[-1].written_at if channel.retrieved else 0.0,
         server.shut_down_cleanly,
@@ -71,6 +71,6 @@ class Checkpoints:
             channel.last_queued_at,
             channel.last_queued.written_at if channel.last_queued else 0.0,
         )
-        retrieved = gtid_set(channel.retrieved)
+        retrieved = channel.retrieved_gtids
         stored, synced = gtid_set(server.data.executed) | retrieved, server.sync_relay_log == 1
         return ReceiverCheckpoint(server.uuid, server.boots, self._boot, stored, retrieved, synced, contact)

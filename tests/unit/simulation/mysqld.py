@@ -83,6 +83,7 @@ class Channel:
     dump: Dump | None = None
     relay: collections.deque[Transaction] = dataclasses.field(default_factory=collections.deque)
     retrieved: dict[str, int] = dataclasses.field(default_factory=dict)
+    first_retrieved: dict[str, int] = dataclasses.field(default_factory=dict)
     retry_at: float = 0.0
     heard_at: float = 0.0
     heartbeats: int = 0
@@ -100,12 +101,19 @@ class Channel:
     def delay(self) -> int:
         return self.options.get("SOURCE_DELAY", 0)
 
+    @property
+    def retrieved_gtids(self) -> GtidSet:
+        """Return what came through these relay logs, which is not what the server had before."""
+        ranges = {origin: (self.first_retrieved[origin], last) for origin, last in self.retrieved.items()}
+        return GtidSet({(origin, ""): [each] for origin, each in ranges.items() if each[0] <= each[1]})
+
     def forget_progress(self) -> None:
         self.heartbeats, self.last_heartbeat_at, self.last_queued, self.last_queued_at = 0, 0.0, None, 0.0
 
     def delete_relay_logs(self) -> None:
         self.relay.clear()
         self.retrieved.clear()
+        self.first_retrieved.clear()
         self.last_queued, self.last_queued_at = None, 0.0
 
     def cut_relay_log(self, keep: int) -> None:
@@ -197,6 +205,7 @@ class Server:
         self.offline = self.source_enabled = self.replica_enabled = False
         self.wait_count, self.no_tx = 1, 0
         self.dumps: dict[str, Dump] = {}
+        self.acknowledgements: dict[int, int] = {}
         self.out_of_band: dict[str, OutOfBandHeartbeat] = {}
 
     @property
@@ -207,6 +216,11 @@ class Server:
     @property
     def clients(self) -> int:
         return sum(dump.semi_sync for dump in self.dumps.values())
+
+    @property
+    def wait_sessions(self) -> int:
+        """Only the leader of a group commit waits for acknowledgements. The others wait for it."""
+        return min(len(self.data.waiting), 1)
 
     @property
     def replica_active(self) -> bool:
@@ -241,6 +255,7 @@ class Server:
         self.offline = self.source_enabled = self.replica_enabled = False
         self.wait_count, self.no_tx, self.sync_relay_log = 1, 0, 1
         self.dumps, self.out_of_band, self.published = {}, {}, None
+        self.acknowledgements = {}
         if self.channel:
             self.channel.receiver = self.channel.applier = OFF
             self.channel.receiver_error = self.channel.applier_error = (0, "")

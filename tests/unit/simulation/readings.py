@@ -54,7 +54,7 @@ def state(world: World, server: Server, name: str) -> ServerState:
             wait_point="AFTER_SYNC",
             wait_no_replica=True,
             no_tx=server.no_tx,
-            wait_sessions=len(data.waiting),
+            wait_sessions=server.wait_sessions,
             replica_installed=True,
             replica_enabled=server.replica_enabled,
             replica_active=server.replica_active,
@@ -87,7 +87,7 @@ def _receiver(channel: Channel, disk_full: bool) -> Receiver:
         source_port=options["SOURCE_PORT"],
         source_uuid=channel.source_uuid,
         user=options["SOURCE_USER"],
-        retrieved=gtid_set(channel.retrieved),
+        retrieved=channel.retrieved_gtids,
         auto_position=bool(options.get("SOURCE_AUTO_POSITION")),
         ssl=bool(options["SOURCE_SSL"]),
         ssl_verify=bool(options["SOURCE_SSL_VERIFY_SERVER_CERT"]),
@@ -135,6 +135,7 @@ def sample(world: World, server: Server) -> Sample:
         last = channel.last_queued
         more.update(
             receiver=channel.receiver,
+            applier_stopped=channel.applier != ON,
             source_uuid=channel.source_uuid,
             heartbeats=channel.heartbeats,
             last_queued=f"{last.origin}:{last.number}" if last else "",
@@ -145,7 +146,7 @@ def sample(world: World, server: Server) -> Sample:
         more.update(
             source_active=True,
             clients=server.clients,
-            wait_sessions=len(server.data.waiting),
+            wait_sessions=server.wait_sessions,
             no_tx=server.no_tx,
             uptime=int(clock.wall()) - int(server.started_at),
         )

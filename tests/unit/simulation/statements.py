@@ -150,16 +150,16 @@ def _change_source(session: Connection, sql: str, values: Values) -> None:
     options = {name: next(given) if text == "%s" else int(text) for name, text in re.findall(r"(\w+) = (%s|\d+)", sql)}
     channel = session.server.channel = session.server.channel or Channel()
     receiver_options = set(options) - {"SOURCE_DELAY"}
+    if "SOURCE_AUTO_POSITION" in options and not channel.receiver == channel.applier == OFF:
+        raise _error(session, 3081, "This operation cannot be performed with running replication threads")
     if receiver_options and channel.receiver != OFF:
         raise _error(session, 3021, "This operation cannot be performed with a running replica io thread")
-    if {"SOURCE_DELAY", "SOURCE_AUTO_POSITION"} & set(options) and channel.applier != OFF:
+    if "SOURCE_DELAY" in options and channel.applier != OFF:
         raise _error(session, 3085, "This operation cannot be performed with a running replica sql thread")
     if channel.receiver == channel.applier == OFF:
         _delete_relay_logs(session, channel)
-    if "SOURCE_HOST" in options:
-        if any(options[key] != channel.options.get(key) for key in ("SOURCE_HOST", "SOURCE_PORT")):
-            channel.source_uuid = ""
-        channel.heartbeats = 0
+    if any(options[key] != channel.options.get(key) for key in ("SOURCE_HOST", "SOURCE_PORT") if key in options):
+        channel.source_uuid = ""
     channel.options.update(options)
 
 
@@ -189,7 +189,7 @@ def _threads(session: Connection, sql: str, values: Values) -> Rows:
         "receiver": channel.receiver,
         "applier": channel.applier,
         "source_uuid": channel.source_uuid,
-        "retrieved": _text(channel.retrieved),
+        "retrieved": str(channel.retrieved_gtids),
     }
     row["receiver_error"], row["receiver_message"] = channel.receiver_error
     row["applier_error"], row["applier_message"] = channel.applier_error
@@ -279,7 +279,7 @@ def _assign(session: Connection, name: str, value: Any) -> None:
 @_statement(r"AS waiting")
 def _waiting(session: Connection, sql: str, values: Values) -> Rows:
     server = session.server
-    return [{"read_only": server.super_read_only, "waiting": len(server.data.waiting), "follows": bool(server.channel)}]
+    return [{"read_only": server.super_read_only, "waiting": server.wait_sessions, "follows": bool(server.channel)}]
 
 
 @_statement(r"^SELECT VARIABLE_VALUE AS value")

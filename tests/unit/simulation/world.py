@@ -131,11 +131,12 @@ class World:
         """Complete the commits that have enough acknowledgements, or need none."""
         data, end = server.data, len(server.data.log)
         if server.source_enabled:
-            dumps = sorted(server.dumps.values(), key=lambda dump: dump.acknowledged)
-            # MySQL keeps one acknowledgement for each server_id.
-            acks = {
-                d.replica.server_id: d.acknowledged for d in dumps if d.semi_sync and self._is_connected(d, server)
-            }.values()
+            # MySQL keeps one acknowledgement for each server_id, even after that replica has left.
+            kept = server.acknowledgements
+            for dump in server.dumps.values():
+                if dump.semi_sync and self._is_connected(dump, server):
+                    kept[dump.replica.server_id] = max(dump.acknowledged, kept.get(dump.replica.server_id, 0))
+            acks = kept.values()
             if len(acks) < server.wait_count:
                 return
             end = max(sorted(acks)[-min(server.wait_count, COPIES)], data.committed)
@@ -189,6 +190,7 @@ class World:
             channel.receiver_error = (3118, "Account is locked")
         else:
             channel.source_uuid = source.uuid
+            channel.semi_sync = channel.semi_sync or (replica.replica_enabled and not replica.is_witness)
             refusal = _dump_refusal(source, replica, channel)
             if refusal:
                 channel.receiver, channel.receiver_error = OFF, (13114, f"Got fatal error 1236: {refusal}")
@@ -216,6 +218,7 @@ class World:
             if each.origin != replica.uuid and not replica.has_gtid(each):
                 channel.relay.append(each)
                 channel.retrieved[each.origin] = each.number
+                channel.first_retrieved.setdefault(each.origin, each.number)
                 channel.last_queued, channel.last_queued_at, channel.heard_at = each, wall, now
         if now - channel.heard_at >= HEARTBEAT_PERIOD:
             channel.heartbeats += 1
