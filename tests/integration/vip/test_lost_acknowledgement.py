@@ -17,47 +17,39 @@ def counter(host: Host, name: str) -> int:
     return int(host.sql(f"SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_source_{name}'").split()[1])
 
 
-def drop_acknowledgements(site: Site) -> None:
-    """Drop the packets with the magic byte of an acknowledgement, behind a TCP header with timestamps."""
-    primary = site.databases[0]
+DUMPS = "FROM performance_schema.processlist WHERE COMMAND LIKE 'Binlog Dump%'"
+
+
+def drop_acknowledgements(primary: Host) -> None:
+    """Drop the data that the replicas send on their current connections."""
+    ports = primary.sql(f"SELECT GROUP_CONCAT(SUBSTRING_INDEX(HOST, ':', -1)) {DUMPS}")
     chain = "add table inet t; add chain inet t i { type filter hook input priority -300; }"
-    primary.run("nft", f"{chain}; add rule inet t i tcp dport 3306 @th,264,32 0xef drop")
-    eventually("the heartbeat waits", lambda: primary.status()["lease_age"] > 1.0)
+    primary.run("nft", f"{chain}; add rule inet t i tcp sport {{ {ports} }} tcp flags & psh == psh drop")
 
 
-def reconnect(site: Site, *, heal: bool) -> None:
-    primary = site.databases[0]
-    for replica in site.databases[1:]:
-        replica.sql("STOP REPLICA IO_THREAD")
-    kills = primary.sql("SELECT CONCAT('KILL ', ID, ';') FROM performance_schema.processlist WHERE USER = 'repl'")
-    primary.run("mysql", "-uroot", "-S/tmp/mysqld.sock", "--force", stdin=kills, check=False)
-    eventually("no replica is connected", lambda: counter(primary, "clients") == 0)
-    if heal:
-        primary.run("nft", "delete table inet t")
-    for replica in site.databases[1:]:
-        replica.sql("START REPLICA IO_THREAD")
-    eventually("both replicas are connected", lambda: counter(primary, "clients") == 2)
+def reconnect(primary: Host) -> None:
+    dumps = primary.sql(f"SELECT ID {DUMPS}").split()
+    primary.sql("".join(f"KILL {each};" for each in dumps))
+    new = f"SELECT COUNT(*) {DUMPS} AND ID NOT IN ({','.join(dumps)})"
+    eventually("both replicas have reconnected", lambda: primary.sql(new) == "2")
 
 
-def test_mysql_keeps_waiting_after_the_reconnect_until_a_keeper_starts(site: Site) -> None:
-    primary = site.databases[0]
-    drop_acknowledgements(site)
-    primary.stop_keeper()
-    reconnect(site, heal=True)
-    time.sleep(2)
-    assert counter(primary, "wait_sessions") == 1
-    primary.start_keeper()
-    eventually("the VIPs are back", lambda: both(site, ["db1"]), 5)
-
-
-def test_writes_resume_although_the_first_wake_up_is_lost_too(site: Site) -> None:
+def test_only_a_wake_up_ends_the_wait_and_a_lost_one_is_repeated(site: Site) -> None:
     primary = site.databases[0]
     unacknowledged = counter(primary, "no_tx")
-    drop_acknowledgements(site)
-    reconnect(site, heal=False)
+    drop_acknowledgements(primary)
+    eventually("the heartbeat waits", lambda: primary.status()["lease_age"] > 1.5)
+    primary.stop_keeper()
+    reconnect(primary)
+    time.sleep(2)
+    assert counter(primary, "wait_sessions") == 1, "MySQL keeps waiting after a reconnect"
+
+    drop_acknowledgements(primary)
+    primary.run("truncate", "-s0", "/var/log/keeper.log")
+    primary.start_keeper()
     primary.says("requested a new one")
-    assert counter(primary, "wait_sessions") == 1
-    reconnect(site, heal=True)
-    eventually("a heartbeat is acknowledged", lambda: primary.status()["reason_code"] == "lease_young", 2)
+    assert counter(primary, "wait_sessions") == 1 and both(site, [])
+
+    reconnect(primary)
     eventually("the VIPs are back", lambda: both(site, ["db1"]), 2)
     assert counter(primary, "no_tx") == unacknowledged
