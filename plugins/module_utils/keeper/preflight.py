@@ -14,6 +14,8 @@ from .. import commands
 from ..errors import HaError
 from . import port_rules, write_port
 
+_TIMEOUT = 30.0
+"""Seconds for a command. The host may be busy, and no lease depends on these."""
 _LISTENER = re.compile(r'\("([^"]*)",pid=')
 
 
@@ -49,15 +51,15 @@ def check(request: Request) -> list[str]:
             raise write_port.port_in_use(variable, number, f"{', '.join(programs)} listens on it")
     if request.write_port:
         port = port_rules.WritePort(request.write_port, request.mysql_port)
-        write_port.run(["nft", "--check", "-f", "-"], port_rules.open_script(port, 0, 1.0))
-        write_port.run(["conntrack", "--count"])
+        write_port.run(["nft", "--check", "-f", "-"], port_rules.open_script(port, 0, 1.0), timeout=_TIMEOUT)
+        write_port.run(["conntrack", "--count"], timeout=_TIMEOUT)
         return _firewall_warnings(list(ports.values()))
     return []
 
 
 def _listeners(number: int) -> list[str]:
     """Return the programs that listen on a TCP port. Without CAP_SYS_PTRACE, ``ss`` cannot name all of them."""
-    lines = write_port.run(["ss", "-Hltnp", "sport", "=", f":{number}"]).splitlines()
+    lines = write_port.run(["ss", "-Hltnp", "sport", "=", f":{number}"], timeout=_TIMEOUT).splitlines()
     return sorted({name for line in lines for name in _LISTENER.findall(line) or ["another program"]})
 
 

@@ -99,13 +99,13 @@ def remove_rules() -> None:
         run(["nft", "-f", "-"], port_rules.remove_script())
 
 
-def run(command: Sequence[str], stdin: str = "") -> str:
+def run(command: Sequence[str], stdin: str = "", *, timeout: float = _TIMEOUT) -> str:
     """Run one of ``PACKAGES`` and return its output.
 
     :raises HaError: ``write_port_unavailable``.
     """
     next_step = "Check that the kernel has nf_tables and nf_conntrack, and that this runs with CAP_NET_ADMIN."
-    done = commands.run(command, stdin=stdin, timeout=_TIMEOUT)
+    done = commands.run(command, stdin=stdin, timeout=timeout)
     if not done.rc:
         return done.stdout
     cause = (done.stderr.strip().splitlines() or [f"exit code {done.rc}"])[0]
