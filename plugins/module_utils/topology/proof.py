@@ -26,7 +26,7 @@ from typing import Any, Collection, Mapping, Sequence
 from ..gtid import EMPTY, GtidSet
 from ..server.dialect import MAX_BINLOG_NUMBER
 from ..server.settings import DATA, LATER, Drift, data_omitting_drift, drift, promotion_blockers
-from ..server.state import OFF, Heartbeat, ServerState, TermRow
+from ..server.state import DISK, OFF, WITNESS, Heartbeat, ServerState, TermRow
 from . import durability, forgotten, unreplicated, witnesses
 from .semi_sync_report import QUERY, SemiSyncReport
 
@@ -187,7 +187,10 @@ def _unsafe(server: ServerState, term: TermRow, elected: ServerState) -> tuple[D
     A server that omits part of what it received still shows what was acknowledged, so it supports the proof for another
     server that received as much. Drift that takes effect at the next start does not affect its current data.
     """
-    safety_drift = tuple(d for d in drift(server.settings, term.acknowledgement) if d.safety and d.spoils != LATER)
+    # A sidecar is stopped and read only if its server's own record names it, which a replayed DROP or dump undoes.
+    entry = term.entry(server.server_uuid)
+    mode = DISK if entry and entry.sidecar_port and term.acknowledgement == WITNESS else term.acknowledgement
+    safety_drift = tuple(d for d in drift(server.settings, mode) if d.safety and d.spoils != LATER)
     return (
         safety_drift
         if server.server_uuid == elected.server_uuid

@@ -351,3 +351,11 @@ def test_elected_server_must_have_what_the_primary_reported_as_purged(imported: 
         proof = whole.but(2, heartbeats=(reported,)).prove()
     assert [(each.claim, each.code) for each in proof.missing] == [("contains", "unreplicated_transactions")] * imported
     assert "purged" not in proof.as_result()["testimony"]["heartbeat"]
+
+
+def test_replica_that_has_lost_the_record_of_its_sidecar_does_not_count() -> None:
+    members = tuple(dataclasses.replace(m, sidecar_port=3307) for m in term().members)
+    row = dataclasses.replace(term(), members=members, acknowledgement="witness")
+    server = dataclasses.replace(replica(row, 2), term=None, settings={**GOOD_SETTINGS, "sync_relay_log": "10000"})
+    assert proofs._unsafe(server, row, server)
+    assert not proofs._unsafe(dataclasses.replace(server, settings={**server.settings, "@sidecar": "1"}), row, server)
