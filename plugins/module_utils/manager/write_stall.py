@@ -12,6 +12,8 @@ import math
 from typing import Mapping, Optional, Sequence
 
 from ..failover.plan import EMERGENCY, PLANNED
+from ..gtid import GtidSet
+from ..server.state import OFF
 from ..server.write_stall import CRAWL_SECONDS
 from . import readiness, stall_symptoms, verdict
 from .config import ClusterConfig
@@ -151,19 +153,25 @@ def _trouble(sample: Sample) -> str:
 def _no_better(
     symptom: Symptom, record: Record, watched: ClusterState, primary: str, proxies: Sequence[ProxyReport]
 ) -> dict[str, str]:
-    """Return the replicas that have the primary's trouble, or cannot apply what they have received."""
+    """Return the replicas that have the primary's trouble, or cannot catch up with it."""
     found = dict.fromkeys(readiness.stalled_appliers(watched, primary), "its applier is stalled")
     for name, mark in watched.marks.items():
         activity, disk = mark.sample.activity if mark.sample else None, record.disks.get(name)
         if name == primary:
             continue
-        if symptom.kind == PROXIES and not all(name in each.reaches for each in proxies):
+        if mark.sample and mark.sample.receiver == OFF and _lacks_commits(mark.sample, watched):
+            found[name] = "its receiver has stopped, and it lacks committed transactions"
+        elif symptom.kind == PROXIES and not all(name in each.reaches for each in proxies):
             found[name] = "not every proxy reaches it"
         elif symptom.kind == stall_symptoms.CONNECTIONS and activity and activity.full:
             found[name] = "it has no free connection either"
         elif symptom.kind == CRAWL and not (disk and record.disks[primary].crawls_beside(disk)):
             found[name] = "its disk is slow too"
     return found
+
+
+def _lacks_commits(sample: Sample, watched: ClusterState) -> bool:
+    return bool(GtidSet.parse(watched.committed) - GtidSet.parse(sample.applied))
 
 
 def _why_no_move_helps(

@@ -166,6 +166,7 @@ def sample(world: World, server: Server) -> Sample:
         waits=_heartbeat_state(server),
         no_space=reports_no_space(server) and (server.serves or (channel is not None and channel.receiver == ON)),
         executed=str(gtid_set(server.data.executed)) if server.serves else "",
+        applied=str(gtid_set(server.data.executed)) if server.read_only else "",
         **more,
     )
 

@@ -147,7 +147,7 @@ def test_old_primary_that_was_cut_off_during_a_switchover_rejoins() -> None:
 def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
     faults = (Fault("cut_replication", lasts=25), Fault("power_off", "db3", "host", lasts=25, after=5, at_change=16))
     ended = history.run(written("Ax Ay Az", 1, *faults))
-    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("ack on control-A",)), ended.describe()
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ()), ended.describe()
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from ...topology import schema_damage
 from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
-from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED
+from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED, WRITES_STALLED
 from . import backup_status, lag_status
 from .formatting import age, natural, sentences
 from .member_status import (
@@ -344,7 +344,7 @@ def _why(
             "No reachable replica is receiving from the primary: it may be down, and too few replicas are reachable"
             " to fail over."
         )
-    if level not in (WELL, QUIET) and cluster.get("verdict") not in _LOST:
+    if level not in (WELL, QUIET) and cluster.get("verdict") not in set(_LOST) - {WRITES_STALLED}:
         silent = unreachable_members(cluster)
         yield from [f"Unreachable: {', '.join(silent)}."] if silent else []
         yield from describe_replication_problems(cluster, now)
@@ -397,6 +397,12 @@ def _stall_reasons(cluster: Fields) -> Iterator[str]:
 def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
     """Return the next step. That of an earlier refusal must not hide how to end a write outage."""
     current, earlier = _next_step(cluster, backup_problem), str(open_recovery.get("next_step") or "")
+    if (
+        cluster.get("verdict") == open_recovery.get("verdict") == WRITES_STALLED
+        and open_recovery["outcome"] == "refused"
+    ):
+        # An operator's failover would be refused too, and there is no reason yet to accept a loss.
+        current = "The primary still has all data. To repair the replicas, run the playbook lossless.mysql_ha.site."
     if not current or not earlier or not _IMPACT.get(writes(cluster)):
         return earlier or current
     return f"{current} For the last failover: {earlier}"
