@@ -21,6 +21,7 @@ UNLIMITED = 86400.0
 _LEAVE_WITHIN = 3.0
 """Seconds after which a member that was told to leave, and is still in the group, is killed."""
 _WITHIN = 2.0
+_CLOSE = "SET GLOBAL offline_mode = ON"
 
 
 class Departure:
@@ -41,21 +42,24 @@ class Departure:
         threading.Thread(target=self._supervise, args=(own,), name="departure", daemon=True).start()
         return True
 
-    def _stop(self, name: str) -> None:
-        """Stop Group Replication. The statement may return only when the server can write again."""
+    def _execute(self, name: str, *statements: str) -> None:
+        """Run statements that may return only when the server can write again."""
         with self._cluster.pool() as network, contextlib.closing(self._local()) as local:
             try:
                 # Unlike the socket, the admin port has no connection limit.
                 session = network.session(name)
             except ConnectFailed:
                 session = local.session(name)
-            session.execute("STOP GROUP_REPLICATION", within=UNLIMITED)
-            # Not earlier: it kills the commits that wait for space, so mysqld aborts while Router is rerouting.
-            session.execute("SET GLOBAL offline_mode = ON", within=UNLIMITED)
+            for statement in statements:
+                session.execute(statement, within=UNLIMITED)
 
     def _supervise(self, own: Node) -> None:
         try:
-            stop = in_background(lambda: self._stop(own.name), "leave")
+            stop = in_background(lambda: self._execute(own.name, "STOP GROUP_REPLICATION", _CLOSE), "leave")
+            # A member reports its old role for 3 s after it has left, so make Router ask another. Not with a full disk:
+            # that kills the commits that wait for space, and mysqld aborts while Router is rerouting.
+            if not own.disk_full:
+                in_background(lambda: self._execute(own.name, _CLOSE), "close")
             while concurrent.futures.wait([stop], _LEAVE_WITHIN).not_done:
                 if self._kill_if_in_group(own):
                     concurrent.futures.wait([stop], 10 * _LEAVE_WITHIN)

@@ -40,7 +40,7 @@ class Vitals:
 
 
 def read(session: Session, router_user: str, stuck_heartbeat: int = 0, *, within: float) -> Vitals:
-    """:param stuck_heartbeat: the heartbeat's connection, if it is overdue or slow. The other sessions are then read too."""
+    """:param stuck_heartbeat: the heartbeat's connection, if it is overdue or slow. All sessions are then read."""
     row = session.one(_READ, (stuck_heartbeat,), within=within)
     routers = session.query(_ROUTERS, (router_user,), within=within) if router_user else []
     return Vitals(
