@@ -18,6 +18,8 @@ from .vitals import Vitals
 DEFAULT_COOLDOWN = 600.0
 ROUTER_SILENCE = 4.0
 """Seconds without a query after which a Router no longer counts as using a member. It polls twice a second."""
+_REROUTING = 3.0
+"""Seconds by which a switchover starts early for Routers that are cut off: their polls wait for two timeouts."""
 SWITCH_OVER = "To move the primary now, run the playbook lossless.mysql_ha.switchover."
 
 
@@ -144,7 +146,7 @@ def of_routers(primary: str, routers: Routers, watched_since: float, now: float)
     if routers.using(primary, now):
         return Complaint(Trouble(cause, check_router(hosts)))
     better = tuple(name for name in routers.queries if cut_off <= routers.using(name, now))
-    since = max(routers.last_query(primary), watched_since)
+    since = max(routers.last_query(primary), watched_since) - _REROUTING
     return Complaint(Trouble(cause, SWITCH_OVER, refuses_clients=True), since, better)
 
 

@@ -19,6 +19,7 @@ from .host import DiskProbe
 from .run import converge
 from .stall import Complaint, Stall
 from .state import ONLINE, SINGLE_PRIMARY, Node, Snapshot, Trouble
+from .steps import SetPrimary
 from .vitals import Vitals
 
 _EVERY, _WITHIN = 1.0, 2.0
@@ -216,6 +217,9 @@ class StallWatch:
         options = dataclasses.replace(config.options, block=_BLOCK)
         try:
             converge(config.cluster, DesiredState(SWITCHED_OVER, primary=target), options)
-        finally:
+        except HaError as error:
+            self._log(f"the switchover has failed: {error.message}")
             self._retry_at = time.monotonic() + _RETRY_AFTER
+            if SetPrimary(config.name, target).sentence not in error.evidence.get("done", ()):
+                raise
         self._cooldown_until = time.monotonic() + config.cooldown

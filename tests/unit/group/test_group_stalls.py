@@ -103,7 +103,7 @@ def test_primary_moves_only_if_all_routers_are_cut_off_and_reach_one_member(watc
 
         return watch(vitals, commits=True)
 
-    assert using(app1="db3", app2="db3") == ("db3", 10)
+    assert using(app1="db3", app2="db3") == ("db3", 7)
     assert not using(app1="db3", app2="db1") and not using(app1="db3", app2="db2") and not using(app1="")
 
 
