@@ -40,7 +40,8 @@ options:
         default: 33062
       replication_port:
         description:
-          - The port that replicas and clients connect to.
+          - The port that clients connect to. Replicas and clones use it too, unless their account may use the admin
+            port (C(SERVICE_CONNECTION_ADMIN)).
         type: int
         default: 3306
       zone:
