@@ -10,6 +10,7 @@ from __future__ import annotations
 import concurrent.futures
 from typing import Collection
 
+from ..errors import HaError
 from . import client_sessions
 from .pool import in_background
 from .session import Session
@@ -32,7 +33,7 @@ def take(session: Session, second: Session, name: str, applications: Collection[
                 if rival["user"] in applications:
                     client_sessions.end(second, rival["id"], within=within)
             concurrent.futures.wait([queued], timeout=_POLL_EVERY)
-    except BaseException:
+    except HaError:
         session.abort()  # it must not get the lock unnoticed
         raise
     return bool(queued.result().get("got"))
