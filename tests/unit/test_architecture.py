@@ -174,6 +174,7 @@ MAY_SLEEP = {
     ("plugins/module_utils/rejoin/self_clone.py", "_wait"): "the restart after a clone, or the next attempt",
     ("roles/drill/files/manager_client.py", "wait_for"): "the manager to act",
     ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",
+    ("roles/server/files/pin_addresses.py", "main"): "the next check of the hosts file",
     ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",
     ("plugins/module_utils/backup/full/service.py", "take"): INJECTED,
     ("plugins/module_utils/failover/effects.py", "wait"): "a period in which the primary must send nothing",
