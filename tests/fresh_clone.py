@@ -25,13 +25,16 @@ def run_in_clone(directory: Path) -> int:
         "RELEASED_DATA": str(CHECKOUT.parent / "shared/released"),
         **os.environ,
         **{name: str(directory / "cache" / name) for name in ("XDG_CACHE_HOME", "PIP_CACHE_DIR", "RATTLER_CACHE_DIR")},
+        # A lab of its own, whichever one the caller has selected.
+        "LAB_NAME": f"fresh-{os.getpid()}",
+        "LAB_STATE_DIR": "build/lab",
+        "MAKEFLAGS": "",
+        "MAKELEVEL": "0",
     }
-    # A lab of its own, whichever one the caller has selected.
-    make = ["make", "--no-print-directory", f"LAB_NAME=fresh-{os.getpid()}", "LAB_STATE_DIR=build/lab"]
     try:
-        status = subprocess.call([*make, "test"], cwd=clone, env=environment)
+        status = subprocess.call(["make", "test"], cwd=clone, env=environment)
     finally:
-        subprocess.run([*make, "lab-down"], cwd=clone, env=environment, stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(["make", "lab-down"], cwd=clone, env=environment, stdout=subprocess.DEVNULL, check=True)
     if status:
         print(f"The clone is kept in {clone}")
     else:

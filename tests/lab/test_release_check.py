@@ -3,13 +3,14 @@
 
 from __future__ import annotations
 
+import subprocess
 import sys
 
 import pytest
 
 from drills import registry
 from lab.existing_server import COVERING_SEEDS, SETTINGS, draw
-from tests import release_check
+from tests import fresh_clone, release_check
 from tests.release_steps import Step, steps
 
 
@@ -81,3 +82,16 @@ def test_step_with_a_skipped_test_fails(body, passes, tmp_path, monkeypatch):
     (tmp_path / "test_it.py").write_text(f"import pytest\ndef test_it(): {body}\n")
     (tmp_path / "Makefile").write_text(f"all:\n\tPYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {sys.executable} -m pytest\n")
     assert release_check.make(["-C", str(tmp_path)], "step") is passes
+
+
+@pytest.mark.parametrize("command", ["true", "false"])
+def test_fresh_clone_has_no_cache_and_removes_only_its_own_lab(command, tmp_path, monkeypatch):
+    recipes = f"test:\n\ttest ! -e $$RATTLER_CACHE_DIR && {command}\nlab-down:\n\techo $$LAB_NAME >{tmp_path}/down\n"
+    (tmp_path / "Makefile").write_text(recipes)
+    for words in ("init -q", "add Makefile", "-c user.name=t -c user.email=t commit -qmt"):
+        subprocess.run(["git", *words.split()], cwd=tmp_path, check=True)
+    monkeypatch.setattr(fresh_clone, "CHECKOUT", tmp_path)
+    monkeypatch.setenv("MAKEFLAGS", "-- LAB_NAME=mine")
+    has_failed = bool(fresh_clone.run_in_clone(tmp_path / "fresh"))
+    assert has_failed == (tmp_path / "fresh").exists() == (command == "false")
+    assert (tmp_path / "down").read_text().startswith("fresh-")
