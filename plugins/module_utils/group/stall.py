@@ -48,6 +48,8 @@ class Stall:
         """Weigh another sample. A primary that does not answer has no excuse."""
         if vitals is None:
             return Stall(self.since, self.last)
+        if vitals.reconfiguring:
+            return Stall(now, None, Trouble("a switchover or a change of mode waits for running transactions"))
         allowance = write_stall.sync_allowance(self.last.activity, vitals.activity) if self.last else 0.0
         excuse = _excuse(self.last, vitals)
         return Stall(max(self.since, now + allowance) if excuse or allowance else self.since, vitals, excuse)
@@ -57,8 +59,6 @@ def _excuse(before: Optional[Vitals], after: Vitals) -> Optional[Trouble]:
     if not after.serves:
         # The status names a read-only setting and a backlog by itself.
         return Trouble("")
-    if after.reconfiguring:
-        return Trouble("a switchover or a change of mode waits for running transactions")
     if lock := write_stall.deliberate_lock(after.activity, after.heartbeat_state):
         holder = after.activity.lock
         return Trouble(lock, f"To release the lock, run on the primary: KILL {holder.id}." if holder else "")

@@ -116,6 +116,9 @@ class StallWatch:
         began, limit = time.monotonic(), self._config.max_write_stall
         others = in_background(self._read_others, "stall-watch")
         sample = self._read_vitals([own.name], "", self._heartbeats.connection).get(own.name)
+        if sample and sample.reconfiguring and self._disk.stalled:
+            # That switchover would never end.
+            sample = None
         seen = others.result()
         if self._steps_down_on_request(own, list(seen.nodes)):
             return None
@@ -155,7 +158,7 @@ class StallWatch:
         disk = self._disks.get(own.name, write_stall.DiskLatency())
         slow = self._heartbeats.connection if disk.typical >= write_stall.CRAWL_FLOOR else 0
         found, now = self._read_vitals(names, self._config.router_user, slow), time.monotonic()
-        if own.name not in found:
+        if own.name not in found or found[own.name].reconfiguring:
             return self.trouble
         if not found[own.name].serves:
             self._forget()

@@ -9,9 +9,10 @@ from typing import Mapping
 
 from ..gtid import GtidSet
 from ..server import write_stall, write_stall_queries
-from ..server.session import Session
+from ..server.session import Session, StatementFailed
 from .heartbeat import SERVES
 
+_BLOCKED_BY_SWITCHOVER = 4094
 _READ = f"""SELECT {SERVES} AS serves, @@GLOBAL.gtid_executed AS executed,
     (SELECT PROCESSLIST_STATE FROM performance_schema.threads WHERE PROCESSLIST_ID = %s) AS state,
     EXISTS (SELECT 1 FROM performance_schema.threads
@@ -41,6 +42,15 @@ class Vitals:
 
 def read(session: Session, router_user: str, stuck_heartbeat: int = 0, *, within: float) -> Vitals:
     """:param stuck_heartbeat: the heartbeat's connection, if it is overdue or slow. All sessions are then read."""
+    try:
+        return _read(session, router_user, stuck_heartbeat, within)
+    except StatementFailed as error:
+        if error.errno != _BLOCKED_BY_SWITCHOVER:
+            raise
+    return Vitals(write_stall.Activity(time.monotonic()), reconfiguring=True)
+
+
+def _read(session: Session, router_user: str, stuck_heartbeat: int, within: float) -> Vitals:
     row = session.one(_READ, (stuck_heartbeat,), within=within)
     routers = session.query(_ROUTERS, (router_user,), within=within) if router_user else []
     return Vitals(
