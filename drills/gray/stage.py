@@ -95,7 +95,9 @@ class Stage:
         with contextlib.suppress(HarnessError):
             self.writers[0].wait_elsewhere(self.old.server_uuid, 3, after + outage + OVERDUE)
         self.expect_outage(outage)
-        self.checks.append(judge.moved(self.recoveries()))
+        recoveries = self.recoveries()
+        self.facts["phases_ms"] = {each["name"]: each["duration_ms"] for one in recoveries for each in one["phases"]}
+        self.checks.append(judge.moved(recoveries))
 
     def expect_no_move(self, seconds: float = LONGEST_STALL + 2.0) -> None:
         time.sleep(seconds)
@@ -115,7 +117,8 @@ class Stage:
                     at, found = time.monotonic(), client.get("api", "clusters", self.cluster.access.cluster)
                     text = [found["headline"], *found["reasons"], *found["writes"]["unreachable"], *found["held_by"]]
                     text += found["failover"]["risks"]
-                    self.statuses.append(judge.Status(at, found["level"] == WELL, "; ".join(text)))
+                    healthy = found["level"] == WELL or found["headline"].startswith("healthy")
+                    self.statuses.append(judge.Status(at, healthy, "; ".join(dict.fromkeys(text))))
 
         thread = threading.Thread(target=record)
         thread.start()
