@@ -159,7 +159,13 @@ def replica_disk_hung(stage: Stage) -> None:
     stage.write()
     stage.inject(stage.replicas[0], _HUNG)
     stage.expect_no_move()
+    stage.expect_cause(stage.replicas[0])
     entry = stage.manager.switchover()
+    if stage.cluster.access.k == 1 and entry.get("code") == "too_few_acknowledgers":
+        # With k=1, the proof needs every replica.
+        stage.expect("not_elected", stage.replicas[0] in entry["next_step"], f"refused: {entry['next_step']}")
+        stage.expect_outage(UNDELAYED)
+        return
     stage.expect("not_elected", entry.get("new_primary") in stage.replicas[1:], str(entry.get("new_primary") or entry))
     stage.expect_move(UNDELAYED)
 
