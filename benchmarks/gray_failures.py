@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from benchmarks import false_failover, idle_cpu
@@ -76,7 +76,7 @@ def heavy_work(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     def work(writer: Writer) -> None:
         backup = functools.partial(hosts.run, backup_host.HOST, "systemctl", "start", _BACKUP_UNIT)
         megabytes = QUICK_MEGABYTES if quick else large.MEGABYTES
-        jobs = {
+        jobs: dict[str, Callable[[], object]] = {
             "first_backup": backup,
             "large_transaction": functools.partial(_commit_large, cluster, writer, megabytes),
             "alter": functools.partial(hosts.sql, primary, f"ALTER TABLE {large.TABLE} FORCE, ALGORITHM=COPY"),

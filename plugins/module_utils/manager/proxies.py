@@ -64,7 +64,7 @@ class _Proxy:
         except asyncio.TimeoutError:
             cause = "timed out; check that the host is up, and open that port for the manager"
         except OSError as error:
-            reason = os.strerror(error.errno) if (error.errno or 0) > 0 else str(error)
+            reason = os.strerror(error.errno) if error.errno and error.errno > 0 else str(error)
             cause = f"{reason}; open that port for the manager, or {_REGISTER}"
         except ValueError as error:
             cause = f"{error}; {_REGISTER}"
