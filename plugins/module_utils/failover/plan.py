@@ -360,7 +360,8 @@ def _switchover_problems(
 ) -> list[Reason]:
     if diagnosis.verdict in _NEXT_BY_VERDICT:
         return []
-    if diagnosis.verdict not in (verdicts.LOSSLESS, verdicts.LOSSLESS_AT_RISK):
+    without_keeper = request.replaces(diagnosis.primary) and _lacks_only_heartbeat(observation, diagnosis, term)
+    if diagnosis.verdict not in (verdicts.LOSSLESS, verdicts.LOSSLESS_AT_RISK) and not without_keeper:
         silent = observation.silent.get(diagnosis.primary or "")
         return [
             make_reason(
@@ -394,6 +395,17 @@ def _switchover_problems(
     if len(set(reachable.values())) < required:
         reasons.append(_too_few_replicas(term, reachable, required))
     return reasons
+
+
+def _lacks_only_heartbeat(observation: Observation, diagnosis: Diagnosis, term: TermRow) -> bool:
+    """Return whether the cluster would be lossless with a fresh heartbeat, which a switchover's proof does not use."""
+    primary = observation.by_uuid(diagnosis.primary_uuid)
+    if primary is None or diagnosis.verdict != verdicts.LOSSLESS_UNCERTAIN or unreplicated.by_member(observation):
+        return False
+    fresh = tuple(dataclasses.replace(beat, written_at=primary.clock) for beat in primary.heartbeats)
+    return not verdicts.uncertain(
+        observation, dict(diagnosis.servers), dataclasses.replace(primary, heartbeats=fresh), term
+    )
 
 
 def switchover_target_problems(

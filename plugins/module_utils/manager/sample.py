@@ -88,6 +88,11 @@ class Sample:
         return self.keeper_ok or self.keeper_problems is not None
 
     @property
+    def is_demoted(self) -> bool:
+        """Return whether it has been made a replica. On the registered primary, a switchover stopped there."""
+        return not self.writable and not self.source_enabled and bool(self.receiver)
+
+    @property
     def routing_problem(self) -> str:
         """Return why, according to its keeper, clients could not reach this server as the primary."""
         return next((each.message for each in self.keeper_problems or () if each.blocks_writes), "")

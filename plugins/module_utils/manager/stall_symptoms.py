@@ -172,6 +172,8 @@ def _no_commit(record: Record, watched: ClusterState, primary: str) -> Symptom:
     if sample is None:
         cause = f"{primary} sends no commits to its replicas, and the manager cannot query it"
         return Symptom(COMMIT, cause, since, excuse=progress)
+    if sample.is_demoted:
+        return Symptom(COMMIT, f"{primary} was made a replica, but no other server was promoted", since)
     activity = sample.activity if sample.activity and now - sample.activity.at < ACTIVITY_VALID else None
     if lock := evidence.deliberate_lock(activity, sample.waits):
         fix = f"KILL {activity.lock.id}" if activity and activity.lock else ""

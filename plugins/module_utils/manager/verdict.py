@@ -685,6 +685,21 @@ def slowest_answer(watched: ClusterState) -> float:
     return max((m.answer.answered_at - m.answer.asked_at for m in marks), default=0.0)
 
 
+def unresponsive(watched: ClusterState, timing: Timing) -> tuple[str, ...]:
+    """Return the members that a failover should not wait for: they miss their polls, or their receiver is stuck.
+
+    A replica whose disk hangs answers the poll, but not SHOW REPLICA STATUS.
+    """
+    replicas = reachable_semi_sync_replicas(watched)
+    shortest = min(map(_quiet, replicas.values()), default=0.0)
+    stuck = [
+        n for n, m in replicas.items() if m.sample and m.sample.receiver == ON and _quiet(m) - shortest >= timing.stall
+    ]
+    if watched.term is None or len(replicas) - len(stuck) < max(_required(watched.term), watched.term.k + 1):
+        stuck = []
+    return (*(name for name, mark in watched.marks.items() if mark.misses >= 2), *stuck)
+
+
 def quiet_heartbeat_counts(watched: ClusterState, timing: Timing) -> dict[str, int]:
     """Return ``Request.quiet``: the heartbeat count, by server_uuid, of each semi-sync replica past ``silence``."""
     return {

@@ -423,7 +423,7 @@ class Manager:
             quiet=verdict.quiet_heartbeat_counts(watched, config.timing),
             silent=not cut,
             cut=cut,
-            unreachable=tuple(name for name, mark in watched.marks.items() if mark.misses >= 2),
+            unreachable=verdict.unresponsive(watched, config.timing),
             round_trip=verdict.slowest_answer(watched),
             committed=watched.committed,
             moves=cluster.view.stall.moves,
@@ -836,6 +836,7 @@ class Manager:
             yield Cause(
                 verdict=verdict_now.verdict,
                 committed=watched.committed,
+                round_trip=verdict.slowest_answer(watched),
                 moves=(PLANNED,) if cluster.view.stall.cuts_clients_off else (),
                 unfit=tuple(cluster.view.stall.unfit),
                 old_primary=verdict_now.primary,

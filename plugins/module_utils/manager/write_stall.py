@@ -81,7 +81,7 @@ def assess(
     unfit = _unfit_replicas(watched, primary)
     fresh = Stall(term.term, now, Record(now), unfit=unfit, proxies=proxies)
     last = watched.marks[primary].sample
-    is_closed = last is not None and (not last.writable or last.offline)
+    is_closed = last is not None and (not last.writable or last.offline) and not last.is_demoted
     if before.record is None or before.term != term.term or is_closed or watched.damage.findings:
         return dataclasses.replace(fresh, nearly_due_at=before.nearly_due_at) if before.term == term.term else fresh
     record = stall_symptoms.update(before.record, watched, primary, config.timing)

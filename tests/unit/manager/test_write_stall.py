@@ -225,6 +225,21 @@ def test_refused_connections_move_the_primary_only_if_that_helps():
     assert not cluster.run(6, commits=always) and cluster.status.level == severity.WELL
 
 
+@pytest.mark.parametrize(("size", "k", "expected"), [(5, 2, ("db2",)), (3, 1, ())])
+def test_stuck_receiver_is_waited_for_only_if_the_quorum_needs_it(size, k, expected):
+    members = tuple(Member(f"db{n}", "host", server_uuid=str(n)) for n in range(1, size + 1))
+    term, watched = TermRow(1, 1, "1", members, k), verdict.ClusterState()
+    for now in range(5):
+        answers = {
+            m.name: Sample(
+                m.name, now, now, m.server_uuid, False, term=term, receiver="ON", heartbeats=now * (m.name != "db2")
+            )
+            for m in members[1:]
+        }
+        watched = verdict.record_tick(watched, verdict.Tick(now, now, answers))
+    assert verdict.unresponsive(watched, verdict.Timing()) == expected
+
+
 def test_disk_that_crawls_for_a_minute_moves_the_primary():
     assert 60 <= Cluster().run(200, disk(0.2), disk(0.001), commits=always) <= 65
     assert Cluster().run(200, disk(0.09), disk(0.001), commits=always) is None

@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 
 from .deployment import Deployment
-from .mysqld import HUNG, RUNNING, Data, Server, gtid_set
+from .mysqld import ACCOUNT_PREFIX, HUNG, RUNNING, Data, Server, gtid_set
 from .operator_runs import Operator
 from .scenario import PRIMARY, ROLES, Fault, is_valid
 
@@ -274,6 +274,15 @@ class Faults:
 
     def switch_over(self, fault: Fault) -> None:
         self._operator.switch_over(fault.target)
+
+    def abandon_switchover(self, fault: Fault) -> None:
+        """Leave the primary as a replica of the target, as a switchover does whose journal is on a lost host."""
+        self._world.replicate()
+        old, target = self._world.safety.primary, self._world.servers[fault.target]
+        old.read_only, old.super_read_only, old.source_enabled = True, True, False
+        old.channel, target.channel = target.channel, None
+        old.channel.options.update(SOURCE_HOST=target.name, SOURCE_USER=f"{ACCOUNT_PREFIX}{old.server_id}")
+        self.reset_replica(Fault("reset_replica", old.name))
 
     def replace_primary(self, fault: Fault) -> None:
         self._operator.fail_over(fault.target)

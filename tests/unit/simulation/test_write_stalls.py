@@ -46,6 +46,12 @@ def outage(found, fault):
 def test_writes_resume_without_an_operator(layout, fault):
     found = run(LAYOUTS[layout], Fault(fault, lasts=20))
     assert 9 < outage(found, fault) <= 13 and (found.promotions, found.actions) == (1, ()), found.describe()
+    assert ("restarting mysql" in found.describe(full=True)) == (fault == "hang_disk"), "a switchover needs no restart"
+
+
+def test_primary_that_a_switchover_left_as_a_replica_is_replaced():
+    found = run(THREE, Fault("abandon_switchover", "db2"))
+    assert outage(found, "abandon") <= 13 and (found.promotions, found.actions) == (1, ()), found.describe()
 
 
 @pytest.mark.parametrize("fault", ["hang_disk", "stop_keeper"])
