@@ -23,6 +23,7 @@ TITLES = {
     "no_false_ok": "The old primary acknowledges nothing after the thaw",
     "crawl": "The disk is over 100 times slower",
     "not_elected": "A stalled replica is not elected",
+    "manager": "The manager does not crash",
     "whole": "The cluster is whole again without an operator",
     "rows": "Every acknowledged row is on every server",
     "round": "The round ran to completion",

@@ -24,7 +24,7 @@ from drills.unattended.stage import wait_until_healthy
 from harness.access import Endpoint
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.manager import APPLICATION_HOST, CONTROL_HOST, Manager
+from harness.manager import APPLICATION_HOST, CONTROL_HOST, UNIT, Manager
 from harness.writer import Writer
 
 LONGEST_STALL = ClusterConfig.max_write_stall + 3.0
@@ -132,10 +132,12 @@ class Stage:
 def play(cluster: Cluster, case: Callable[[Stage], None]) -> tuple[list[Check], Mapping[str, Any]]:
     """Repair what an earlier case left, run this one, and return its checks and facts."""
     cluster.repair()
-    stage = Stage(cluster)
+    stage, since = Stage(cluster), f"--since=@{time.time():.0f}"
     try:
         stage.play(case)
     except (*RUN_ERRORS, checker.CheckError) as error:
         last = "".join(f"; last status: {each.text}" for each in stage.statuses[-1:])
         stage.checks.append(trouble(f"{type(error).__name__}: {error}{last}"))
+    crashes = cluster.hosts.run(CONTROL_HOST, "journalctl", "-u", UNIT, since).count("Main process exited")
+    stage.expect("manager", not crashes, f"{crashes} crashes in its systemd journal")
     return stage.checks, stage.facts
