@@ -285,7 +285,7 @@ class Fencer(Worker):
         """End application sessions. Return how many, and the accounts whose sessions the keeper may not end."""
         sessions = {
             client.id: client.user
-            for client in client_sessions.clients(session, within=self._deadline)
+            for client in client_sessions.clients(session, within=self._deadline, with_killed=False)
             if not self._spared.spares(client.user)
         }
         ended, refused = 0, set()

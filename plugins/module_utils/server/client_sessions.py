@@ -59,9 +59,16 @@ class Client:
     killed: bool
 
 
-def clients(session: Session, *, within: float) -> list[Client]:
-    """Return all sessions except this one, the server's internal sessions, and binlog dump threads."""
-    rows = processlist_query.query(session, _WITH_KILLED, _CLIENTS.format(killed=0, join=""), within=within)
+def clients(session: Session, *, within: float, with_killed: bool = True) -> list[Client]:
+    """Return all sessions except this one, the server's internal sessions, and binlog dump threads.
+
+    :param with_killed: determine ``killed``. That reads the old process list, which hangs with the data disk.
+    """
+    plain = _CLIENTS.format(killed=0, join="")
+    if with_killed:
+        rows = processlist_query.query(session, _WITH_KILLED, plain, within=within)
+    else:
+        rows = session.query(plain, within=within)
     found = [Client(int(row["id"]), str(row["user"]), bool(row["killed"])) for row in rows]
     return [client for client in found if client.user not in INTERNAL_USERS]
 

@@ -45,7 +45,7 @@ SPARED = SparedAccounts(frozenset({"lossless_keeper", "lossless_admin"}), "lossl
 class Server:
     """A fake session that answers from its fields and records the statements it receives."""
 
-    version = "8.0.33"
+    version = "9.7.4"
 
     def __init__(self) -> None:
         self.usable = True
@@ -59,6 +59,7 @@ class Server:
 
     def query(self, sql: str, values: Any = (), *, within: float) -> list[dict[str, Any]]:
         assert within > 0
+        assert "information_schema" not in sql, "that hangs with the data disk"
         if "performance_schema.threads" in sql:
             return [{"id": number, "user": user, "killed": 0} for number, user in self.sessions.items()]
         if "replication_connection_status" in sql:
