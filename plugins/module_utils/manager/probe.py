@@ -188,8 +188,8 @@ class Reader:
         if len(row) == 1:
             return self._of_witness(_text(row[0]), asked_at, answered_at)
         if len(row) == len(_COLUMNS) + 2:
-            self._activity = write_stall_queries.parse_activity(_text(row[-2]), asked_at)
-            self._problems = keeper_report.parse(_text(row[-1]))
+            if activity := write_stall_queries.parse_activity(_text(row[-2]), asked_at):
+                self._activity, self._problems = activity, keeper_report.parse(_text(row[-1]))
         elif len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
         status = _status(row[23])

@@ -373,7 +373,9 @@ def _success(report: Report, last_good: Optional[float]) -> dict[str, Any]:
         "new_primary": report.new_primary,
         "term": report.term,
         "zero_loss": report.zero_loss,
-        "outage_ms": round((report.promoted_at - began) * 1000, 1) if report.promoted_at else None,
+        "outage_ms": round((report.promoted_at - began) * 1000, 1)
+        if report.promoted_at and report.promoted_at >= began
+        else None,
         "phases": report.phases,
         "journal": report.journal,
         "notes": report.notes,

@@ -8,11 +8,11 @@ application data.
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import Any, Optional
 
 from .applier_progress import Holder
 from .schema import SCHEMA
-from .session import Session
+from .session import Session, StatementFailed
 from .write_stall import IN_COMMIT, Activity, Writer
 
 _WRITE_STATEMENTS = "^statement/sql/(insert|update|delete|replace|load|commit|xa_|call)"
@@ -61,12 +61,21 @@ def read_activity(session: Session, now: float, *, stalled: bool, within: float)
     :raises StatementFailed: see ``Session.query``.
     """
     row = session.one(f"SELECT {ACTIVITY if stalled else COUNTERS} AS activity", within=within)
-    return parse_activity(str(row["activity"]), now)
+    activity = parse_activity(str(row["activity"]), now)
+    if activity is None:
+        raise StatementFailed("deadline_exceeded", f"{session.name}: the query of its activity was interrupted")
+    return activity
 
 
-def parse_activity(text: str, at: float) -> Activity:
-    """Parse the value of ``ACTIVITY`` or ``COUNTERS``."""
-    found = json.loads(text)
+def parse_activity(text: str, at: float) -> Optional[Activity]:
+    """Parse the value of ``ACTIVITY`` or ``COUNTERS``. Return None if it is incomplete, as on an overloaded server."""
+    try:
+        return _activity(json.loads(text), at)
+    except (LookupError, TypeError, ValueError):
+        return None
+
+
+def _activity(found: Any, at: float) -> Activity:
     syncs, seconds, written = (value or 0 for value in found["logs"])
     lock = found.get("lock")
     writers = {w[0]: Writer(_holder(*w[1:4]), bool(w[4]), int(w[5] or 0)) for w in found.get("writers") or ()}
