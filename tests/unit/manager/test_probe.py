@@ -115,3 +115,12 @@ def test_malformed_row_raises_value_error(bad: list[bytes | None]) -> None:
     """The connection is then closed, and the row is not used."""
     with pytest.raises(ValueError):
         probe.Reader("db1").read(bad, 1.0, 1.1)
+
+
+@pytest.mark.parametrize("incomplete", [None, b"", b'{"logs": null, "full": 0}', b'{"logs": [1, 2, 3]}'])
+def test_incomplete_details_leave_the_last_ones(incomplete: bytes | None) -> None:
+    reader = probe.Reader("db1")
+    whole = reader.read([*row(1), b'{"logs": [5, 0.1, 900], "full": 1}', b"[]"], 1.0, 1.0)
+    assert (whole.activity.syncs, whole.activity.full, whole.keeper_problems) == (5, True, ())
+    later = reader.read([*row(1), incomplete, None], 2.0, 2.0)
+    assert (later.activity, later.keeper_problems) == (whole.activity, ())
