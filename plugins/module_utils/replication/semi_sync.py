@@ -108,7 +108,7 @@ def disable_source(session: Session, *, applier_may_wait: bool = False, within: 
     if not int(row["read_only"]) or clients:
         raise HaError(
             "commits_wait",
-            f"cannot disable semi-sync on {session.name}: {waiting} commits are waiting for acknowledgement"
+            f"cannot disable semi-sync on {session.name}: commits are waiting for acknowledgement"
             if clients
             else f"cannot disable semi-sync on {session.name}: it is writable",
             evidence={"member": session.name, **row},

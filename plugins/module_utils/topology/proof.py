@@ -141,7 +141,7 @@ def collect_proof_facts(
         if server.server_uuid not in registered:
             continue
         uuid = server.server_uuid
-        if not why_not_stopped(server):
+        if not why_not_stopped(server) and not _has_unread_sidecar(server, term):
             state = server.receiver.state if server.receiver else "NONE"
             facts.append(Fact("frozen", uuid, {"receiver": state, "received": str(server.received)}, at))
         observed = forgotten.examine(server, elected.received).observed
@@ -179,6 +179,16 @@ def why_not_stopped(server: ServerState) -> str:
     if sidecar and sidecar.receiver and sidecar.receiver.state != OFF:
         return f"the receiver of its sidecar witness is {sidecar.receiver.state}"
     return witnesses.sidecar_problem(server)
+
+
+def _has_unread_sidecar(server: ServerState, term: TermRow) -> bool:
+    """Return whether the server has lost the record of its sidecar, which was therefore neither stopped nor read.
+
+    A server that has yet to apply the first such record of this term has a sidecar that acknowledges nothing.
+    """
+    entry, own = term.entry(server.server_uuid), server.own_entry
+    is_outdated = server.term is None or server.term.term < term.term
+    return bool(entry and entry.sidecar_port) and not (own and own.sidecar_port) and is_outdated
 
 
 def _unsafe(server: ServerState, term: TermRow, elected: ServerState) -> tuple[Drift, ...]:

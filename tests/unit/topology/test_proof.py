@@ -359,3 +359,8 @@ def test_replica_that_has_lost_the_record_of_its_sidecar_does_not_count() -> Non
     server = dataclasses.replace(replica(row, 2), term=None, settings={**GOOD_SETTINGS, "sync_relay_log": "10000"})
     assert proofs._unsafe(server, row, server)
     assert not proofs._unsafe(dataclasses.replace(server, settings={**server.settings, "@sidecar": "1"}), row, server)
+    restarted = dataclasses.replace(server, settings=GOOD_SETTINGS, receiver=None)
+    for own, counts in ((None, False), (term(), True)):
+        state = dataclasses.replace(restarted, term=own)
+        facts = proofs.collect_proof_facts(row, state, [state], proofs.SemiSyncReport(True, ()), at=0.0)
+        assert any(fact.claim == "frozen" for fact in facts) == counts
