@@ -181,6 +181,7 @@ class Locks:
             the member counts as unreachable.
         """
         applications = read_applications(session, within=self._within)
+        holder: Row = {}
         for left in range(wait, -1, -1):
             holder = _read_holder(session, self._name, self._within)
             # Without a holder, an application may be taking and releasing the lock in a loop.
