@@ -6,10 +6,10 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import threading
-import time
 from typing import Callable
 
 from ..errors import HaError
+from ..server.deadline import Deadline
 from ..server.pool import Pool, in_background
 from ..server.session import ConnectFailed
 from . import health, host, read
@@ -66,17 +66,19 @@ class Departure:
                     return
             if error := stop.exception():
                 self._log(str(error))
-                time.sleep(_LEAVE_WITHIN)
-                self._kill_if_in_group(own)
+                # Another session may be stopping it already.
+                self._kill_if_in_group(own, after=_LEAVE_WITHIN)
         finally:
             self._running.release()
 
-    def _kill_if_in_group(self, own: Node) -> bool:
+    def _kill_if_in_group(self, own: Node, after: float = 0.0) -> bool:
         cluster = self._cluster
         others = [each for each in cluster.members if each.name != own.name]
         try:
             with contextlib.closing(read.pool(others, cluster.login, connect_within=_WITHIN)) as pool:
-                if not health.may_be_killed(own, read.snapshot(pool, cluster.name, within=_WITHIN)):
+                if Deadline(after).wait_until(
+                    lambda: not health.may_be_killed(own, read.snapshot(pool, cluster.name, within=_WITHIN)), 0.5
+                ):
                     return False
             self._log("it cannot leave the group: killing mysqld")
             host.kill(self._unit)

@@ -547,7 +547,7 @@ class Effects:
     def _lock_account(self, step: steps.LockAccount) -> None:
         self._unlogged(step.on, step.user, "LOCK")
         session = self._pool.session(step.on)
-        for client in client_sessions.clients(session, within=self._within):
+        for client in client_sessions.clients(session, within=self._within, with_killed=False):
             if client.user == step.user:
                 client_sessions.end(session, client.id, within=self._within)
 

@@ -13,7 +13,6 @@ from typing import Mapping, Optional
 from ..server import write_stall
 from . import health
 from .state import ONLINE, Node, Snapshot, Trouble
-from .vitals import Vitals
 
 DEFAULT_COOLDOWN = 600.0
 ROUTER_SILENCE = 4.0
@@ -29,6 +28,24 @@ def check_router(hosts: str) -> str:
 
 def fail_over(primary: str) -> str:
     return f"Run the playbook lossless.mysql_ha.failover with -e mysql_ha_replace_primary={primary}."
+
+
+@dataclasses.dataclass(frozen=True)
+class Vitals:
+    """One member's signs of life.
+
+    :param serves: it is a primary that admits writes.
+    :param commits: the number of transactions that it has executed.
+    :param reconfiguring: the group is changing its primary or its mode on request.
+    :param router_queries: how often the Routers of each host have queried it.
+    """
+
+    activity: write_stall.Activity
+    serves: bool = True
+    commits: int = 0
+    heartbeat_state: str = ""
+    reconfiguring: bool = False
+    router_queries: Mapping[str, int] = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -11,16 +11,16 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server import write_stall
+from ..server.deadline import Deadline
 from ..server.pool import in_background
 from . import health, heartbeat, metadata, notices, read, stall, vitals
 from .config import Config
 from .desired_state import SWITCHED_OVER, DesiredState
 from .host import DiskProbe
 from .run import converge
-from .stall import Complaint, Stall
+from .stall import Complaint, Stall, Vitals
 from .state import ONLINE, SINGLE_PRIMARY, Node, Snapshot, Trouble
 from .steps import SetPrimary
-from .vitals import Vitals
 
 _EVERY, _WITHIN = 1.0, 2.0
 _BLOCK = 1.0
@@ -135,8 +135,8 @@ class StallWatch:
         # Progress shows only between two samples. Otherwise do not begin a poll that would end after the limit.
         if (sample and known.last is None) or left > max(now - began, _EVERY):
             return Trouble(cause, replaces_primary=True)
-        time.sleep(max(left, 0.0))
-        if self._heartbeats.alive_at <= alive_at:
+        rest = Deadline(left, time.monotonic)
+        if not rest.wait_until(lambda: self._heartbeats.alive_at > alive_at, _EVERY / 8):
             self._cooldown_until = time.monotonic() + self._config.cooldown
             self._leave(own, f"no commit has succeeded for {limit:g} s: {cause}")
         return None

@@ -7,7 +7,6 @@ import dataclasses
 from typing import Any, Iterator, Optional, Sequence
 
 from ..gtid import EMPTY
-from ..server.accounts import METADATA
 from ..server.unfit_tables import listed
 from ..units import format_duration
 from . import health, preflight, stall
@@ -177,7 +176,7 @@ def _errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
         yield "offline_mode blocks application connections"
     unlisted = node.active and metadata and metadata.cluster and not metadata.instance(node.uuid)
     if health.is_unregistered(node) and node.primary:
-        yield f"the cluster's metadata ({METADATA}) are missing or do not list it, so Router refuses new connections"
+        yield "the cluster's metadata are missing or do not list it, so Router refuses new connections"
     elif unlisted or (health.is_unregistered(node) and source and not health.is_unregistered(source)):
         yield "it is not in the metadata, so Router sends it no traffic"
     if node.connections_full:

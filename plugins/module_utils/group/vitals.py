@@ -3,14 +3,13 @@
 
 from __future__ import annotations
 
-import dataclasses
 import time
-from typing import Mapping
 
 from ..gtid import GtidSet
 from ..server import write_stall, write_stall_queries
 from ..server.session import Session, StatementFailed
 from .heartbeat import SERVES
+from .stall import Vitals
 
 _BLOCKED_BY_SWITCHOVER = 4094
 _READ = f"""SELECT {SERVES} AS serves, @@GLOBAL.gtid_executed AS executed,
@@ -20,24 +19,6 @@ _READ = f"""SELECT {SERVES} AS serves, @@GLOBAL.gtid_executed AS executed,
 _ROUTERS = """SELECT HOST AS host, COUNT_STAR AS queries
     FROM performance_schema.events_statements_summary_by_account_by_event_name
     WHERE USER = %s AND EVENT_NAME = 'statement/sql/select'"""
-
-
-@dataclasses.dataclass(frozen=True)
-class Vitals:
-    """One member's signs of life.
-
-    :param serves: it is a primary that admits writes.
-    :param commits: the number of transactions that it has executed.
-    :param reconfiguring: the group is changing its primary or its mode on request.
-    :param router_queries: how often the Routers of each host have queried it.
-    """
-
-    activity: write_stall.Activity
-    serves: bool = True
-    commits: int = 0
-    heartbeat_state: str = ""
-    reconfiguring: bool = False
-    router_queries: Mapping[str, int] = dataclasses.field(default_factory=dict)
 
 
 def read(session: Session, router_user: str, stuck_heartbeat: int = 0, *, within: float) -> Vitals:

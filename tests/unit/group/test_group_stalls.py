@@ -12,10 +12,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import hea
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.config import Config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import FAILED_OVER, SWITCHED_OVER
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.stall import Vitals
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import ServiceReport, Trouble
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.vitals import Vitals
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import groups
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import Holder
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.write_stall import Activity, Writer
 
@@ -33,6 +34,7 @@ def watch(monkeypatch):
         clock, moves = SimpleNamespace(now=0.0), []
         clock.monotonic, clock.sleep = lambda: clock.now, lambda seconds: setattr(clock, "now", clock.now + seconds)
         monkeypatch.setattr(stall_watch, "time", clock)
+        monkeypatch.setattr(deadline, "time", clock)
         monkeypatch.setattr(notices, "read", lambda _pool, _on, notice, **_k: dict(posted).get(notice, set()))
         config = Config(Cluster("ledger", seen(*WHOLE).members, None), "db1", None, None, "mysql", 0, **settings)
         beats = heartbeat.Writer()
