@@ -126,7 +126,9 @@ def _weigh(
     due = min(max(symptom.since, stall.excused_at) + limit, max(began, stall.excused_at) + max(limit, CRAWL_SECONDS))
     if now >= due - SETTLE:
         stall = dataclasses.replace(stall, nearly_due_at=now)
-    is_due = now >= max(due, stall.unsettled_at + SETTLE)
+    # A connection storm may have ended everywhere, so one more connection must be refused.
+    seen_at = record.refused_at if symptom.kind == stall_symptoms.CONNECTIONS else now
+    is_due = seen_at >= max(due, stall.unsettled_at + SETTLE)
     return dataclasses.replace(stall, episode=(began, now), moves=_moves(symptom) if is_due else ())
 
 

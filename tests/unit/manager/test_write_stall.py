@@ -217,6 +217,7 @@ def test_refused_connections_move_the_primary_only_if_that_helps():
     cluster = Cluster()
     assert cluster.run(60, refusing, refusing, commits=always) is None
     assert cluster.status.level == severity.PERSON and "refuses connections" in cluster.status.headline
+    assert cluster.run(10, commits=always) is None, "the storm has ended"
     cluster = Cluster()
     assert not cluster.run(
         60, lambda s: replace(refusing(s), executed=f"{UUID}:1-{s.beat_sequence * 3}"), commits=always
