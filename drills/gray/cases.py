@@ -137,6 +137,9 @@ def names_unresolved(stage: Stage) -> None:
         time.sleep(2.0)  # the pins take the place of the lab's static names
         stage.inject(stage.old.name, KILLED)
         stage.expect_move(UNDELAYED)
+    # Restoring the addresses restarts the manager, which must not interrupt the rejoin.
+    stage.hosts.heal(stage.old.name, KILLED)
+    stage.wait_until_whole()
 
 
 def connections_full(stage: Stage) -> None:
