@@ -37,6 +37,7 @@ BASE = frozenset(
         "mysql_errors",
         "version",
         "openssl",
+        "detection",
     }
 )
 
@@ -167,6 +168,7 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
+    ("plugins/module_utils/keeper/heartbeat.py", "run"): "the next poll of the local server",
     ("plugins/module_utils/server/deadline.py", "__init__"): "anything: use Deadline",
     ("plugins/module_utils/backup/repository_reader.py", "read_after_transfer"): "the ownership transfer",
     ("plugins/module_utils/witness/accounts.py", "_verify"): "the pause after a wrong password",

@@ -18,7 +18,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.proxy_re
     advance,
     parse,
 )
-from waiting import eventually
+
+from tests.integration.waiting import eventually
 
 PRIMARY, REPLICA, OPEN, REFUSED = "UP,L7OK,", "DOWN,L7STS,", "UP,* L4OK,", "DOWN,L4CON,Connection refused"
 OK = b"HTTP/1.0 200 OK\r\n\r\n"
