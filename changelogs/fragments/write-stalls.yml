@@ -11,6 +11,7 @@ minor_changes:
   - A failover prefers a replica whose keeper works, and does not wait for a stalled replica that the quorum does not need.
   - The manager fences an old primary whose keeper is not running.
 bugfixes:
+  - Convergence is no longer refused by its own lock after a member's address has changed from a host name to its IP address.
   - The status is no longer healthy while the primary refuses connections, or a proxy cannot reach it.
   - The status names the observed cause of blocked commits and one command, instead of a list of possible causes.
   - A hung disk under the manager's history or journals no longer stops failure detection and failover.

@@ -293,7 +293,9 @@ class _SituationReader:
             known = {(m.host, m.port) for m in self.pool.members}
             names = {m.name for m in self.pool.members}
             recorded = dict.fromkeys((*term.acknowledgers, *term.witnesses))
-            gone = [m for m in recorded if (m.host, m.port) not in known]
+            # A server that answers at both its new and its recorded address would be locked twice.
+            present = {(s.name, s.server_uuid) for s in observation.states.values()}
+            gone = [m for m in recorded if (m.host, m.port) not in known and (m.name, m.server_uuid) not in present]
             if gone:
                 extra = [m if m.name not in names else dataclasses.replace(m, name=f"{m.name} (former)") for m in gone]
                 self.pool.close()
