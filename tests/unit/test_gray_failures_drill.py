@@ -15,7 +15,9 @@ def test_an_outage_counts_from_the_last_commit_and_need_not_have_ended(commits, 
     assert judge.longest_gap(commits, 10, 30) == gap
 
 
-@pytest.mark.parametrize(("at", "healthy", "holds"), [(3, True, True), (19, True, True), (8, True, False), (8, False, True)])
+@pytest.mark.parametrize(
+    ("at", "healthy", "holds"), [(3, True, True), (19, True, True), (8, True, False), (8, False, True)]
+)
 def test_a_healthy_status_during_an_outage_fails(at, healthy, holds):
     assert judge.honest([judge.Status(at, healthy, "")], [1, 20])["holds"] is holds
 
