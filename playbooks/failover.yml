@@ -13,7 +13,7 @@
         required_instead: >-
           A group elects its primary itself. If it has lost quorum, run the playbook lossless.mysql_ha.recover_cluster;
           to choose the primary, run lossless.mysql_ha.switchover; to replace one that does not commit, set mysql_ha_replace_primary.
-      when: not mysql_ha_replace_primary | default('', true)
+      when: not lookup('lossless.mysql_ha.value', 'mysql_ha_replace_primary')
 
 - name: Run an emergency failover
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -521,8 +521,8 @@ class LiveEffects:
             session.execute("SET GLOBAL offline_mode = ON", within=self._deadline)
             others = [
                 client
-                for client in client_sessions.clients(session, within=self._deadline, with_killed=False)
-                if client.user != self._members.login.user
+                for client in client_sessions.clients(session, within=self._deadline, with_killed=name != self._stalled)
+                if not client.killed and client.user != self._members.login.user
             ]
             outcomes = {client: client_sessions.end(session, client.id, within=self._deadline) for client in others}
             return sorted({client.user for client, what in outcomes.items() if what == client_sessions.REFUSED})

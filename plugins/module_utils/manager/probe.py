@@ -42,9 +42,9 @@ DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 5.0, 0.9
 """Least seconds between two detailed polls."""
 
 _COLUMNS: tuple[tuple[str, str], ...] = (
-    ("server_uuid", "@@GLOBAL.server_uuid"),
-    ("read_only", "@@GLOBAL.read_only"),
-    ("offline", "@@GLOBAL.offline_mode"),
+    ("server_uuid", "@@server_uuid"),
+    ("read_only", "@@read_only"),
+    ("offline", "@@offline_mode"),
     ("clock", "UNIX_TIMESTAMP(NOW(6))"),
     ("revision", "t.revision"),
     ("term", "t.term"),
@@ -83,10 +83,10 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
         " FROM performance_schema.replication_applier_filters WHERE FILTER_RULE <> ''))",
     ),
     ("keeper_ok", "{keeper_ok}"),
-    ("executed", "IF(@@GLOBAL.read_only OR @@GLOBAL.offline_mode, NULL, @@GLOBAL.gtid_executed)"),
-    ("purged", "IF(@@GLOBAL.read_only, NULL, @@GLOBAL.gtid_purged)"),
-    ("applied", "IF(@@GLOBAL.read_only, @@GLOBAL.gtid_executed, NULL)"),
-    ("commit_delay", "@@GLOBAL.binlog_group_commit_sync_delay"),
+    ("executed", "IF(@@read_only OR @@offline_mode, NULL, @@gtid_executed)"),
+    ("purged", "IF(@@read_only, NULL, @@gtid_purged)"),
+    ("applied", "IF(@@read_only, @@gtid_executed, NULL)"),
+    ("commit_delay", "@@binlog_group_commit_sync_delay"),
     (
         "stopped_applier",
         "(SELECT IF(MAX(THREAD_ID), NULL, MAX(LAST_ERROR_MESSAGE))"
@@ -107,15 +107,15 @@ _SENDING = (
 )
 
 _DETAILS = (
-    f", IF(@@GLOBAL.read_only, {write_stall_queries.COUNTERS}, {write_stall_queries.ACTIVITY})"
+    f", IF(@@read_only, {write_stall_queries.COUNTERS}, {write_stall_queries.ACTIVITY})"
     f" AS activity, ({out_of_band_heartbeat.select_variables(keeper_report.VARIABLE)} LIMIT 1) AS report"
 )
 
 _FROM = (
     " FROM (SELECT 1 AS one) AS one"
-    f" LEFT JOIN {SCHEMA}.term AS t ON t.revision = (SELECT MAX(revision) FROM {SCHEMA}.term)"
-    f" LEFT JOIN {SCHEMA}.heartbeat AS h ON h.server_uuid = t.primary_uuid"
-    " LEFT JOIN performance_schema.replication_connection_status AS c ON c.CHANNEL_NAME = ''"
+    f" LEFT JOIN {SCHEMA}.term t ON t.revision = (SELECT MAX(revision) FROM {SCHEMA}.term)"
+    f" LEFT JOIN {SCHEMA}.heartbeat h ON h.server_uuid = t.primary_uuid"
+    " LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''"
 )
 
 
@@ -134,7 +134,7 @@ def statement(
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
         status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
-        status_names += "".join(f", '{name}'" for name in _REFUSALS)
+        status_names += "".join(f",'{name}'" for name in _REFUSALS)
         # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"

@@ -9,6 +9,7 @@ import functools
 import itertools
 import threading
 import time
+import types
 
 import pymysql
 import pytest
@@ -192,13 +193,20 @@ def test_heartbeat_and_events_follow_the_primary(scenario):
     follow_primary = functools.partial(event_states.follow_primary, serves=heartbeat.SERVES, within=30)
     daily = "CREATE EVENT bank.`{}` ON SCHEDULE EVERY 1 DAY {} DO DO 1"
     s1.sql(daily.format("fees 5%", "ENABLE"), daily.format("retired", "DISABLE"))
+
+    def writes_heartbeat(session):
+        writer, rounds = heartbeat.Writer(), iter((False, True))
+        writer.run(lambda: session, lambda: True, types.SimpleNamespace(wait=lambda _pause: next(rounds)), 30)
+        assert not writer.error
+        return bool(writer.written)
+
     with scenario.as_root(s1) as old, scenario.as_root(s2) as new:
-        assert [heartbeat.write(each, within=30) for each in (old, old, new)] == [True, True, False]
+        assert [writes_heartbeat(each) for each in (old, old, new)] == [True, True, False]
         time.sleep(1.1)  # a change is recorded once its second is over
         assert follow_primary(old) == [] and event_states.are_recorded(old, within=30)
         s1.sql(daily.format("late", "ENABLE"))
         scenario.converge(primary="s2")
-        assert [heartbeat.write(each, within=30) for each in (old, new)] == [False, True]
+        assert [writes_heartbeat(each) for each in (old, new)] == [False, True]
         first, second = heartbeat.read(new, within=30)
         assert (first.sequence, second.sequence) == (2, 3)
         assert first.first_written_at < first.written_at < second.first_written_at

@@ -30,7 +30,9 @@ GRANTS: dict[str, dict[str, str]] = {
         ALL: "PROCESS, RELOAD, EVENT, REPLICATION CLIENT, CREATE USER, REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN,"
         " CONNECTION_ADMIN, SERVICE_CONNECTION_ADMIN, XA_RECOVER_ADMIN, SET_ANY_DEFINER",
         "performance_schema.*": "SELECT",
-        "mysql.user": "SELECT (Host, User, account_locked)",
+        "mysql.user": "SELECT (Host, Super_priv, User, account_locked)",
+        "mysql.global_grants": "SELECT",
+        "mysql.role_edges": "SELECT",
         "mysql.tables_priv": "SELECT (Db, Table_name, Table_priv, User)",
         "lossless_ha.*": "SELECT",
         "lossless_ha.term": "INSERT",
@@ -51,9 +53,12 @@ GRANTS: dict[str, dict[str, str]] = {
         "lossless_ha.*": "SELECT",
         "lossless_ha.heartbeat": "INSERT, UPDATE",
         "lossless_ha.rejoin": "INSERT, UPDATE",
+        "mysql.user": "SELECT (Host, Super_priv, User)",
+        "mysql.global_grants": "SELECT",
+        "mysql.role_edges": "SELECT",
     },
-    "clone": {ALL: "BACKUP_ADMIN"},
-    "replication": {ALL: "REPLICATION SLAVE"},
+    "clone": {ALL: "BACKUP_ADMIN, SERVICE_CONNECTION_ADMIN"},
+    "replication": {ALL: "REPLICATION SLAVE, SERVICE_CONNECTION_ADMIN"},
     "drill": {"lossless_drill.*": "SELECT, INSERT, UPDATE, CREATE, DROP, INDEX, ALTER"},
 }
 

@@ -345,13 +345,13 @@ def test_pre_start_check_parses_rendered_config(automatic_clone: bool) -> None:
         server_archive_directory="/var/lib/lossless-mysql-ha/archive",
         server_automatic_clone=automatic_clone,
         server_clone_user="lossless_clone",
-        lookup=lambda plugin, name: {"mysql_ha_clone_bandwidth": 50}[name],
+        lookup=lambda plugin, name: {"mysql_ha_clone_bandwidth": 50, "heartbeat_period": 0.2}[name],
         **secrets,
         **GATE,
     )
     found = config.parse(text)
     assert [member.name for member in found.peers] == ["db2"]
-    assert found.relay_log_index == "/srv/relay.index"
+    assert (found.relay_log_index, found.heartbeat_period) == ("/srv/relay.index", 0.2)
     assert found.timeouts.total == 30 and found.timeouts.settle == 3
     assert (found.login.password, found.keeper.password) == ("reconcile secret", "keeper secret")
     assert ("clone secret" in text, found.clone is not None) == (automatic_clone, automatic_clone)
@@ -449,8 +449,8 @@ def test_each_series_has_its_repository(series: str, apt: str) -> None:
 def test_no_restart_is_left_to_a_handler() -> None:
     assert not (ROLE / "handlers").exists()
     for path in (ROLE / "tasks").glob("*.yml"):
-        # An upgrade is one server at a time, too. The CA's socket is no server.
-        if path.name not in ("restart.yml", "upgrade.yml", "tls_authority.yml"):
+        # An upgrade is one server at a time, too. The CA's socket and the address pinning are no servers.
+        if path.name not in ("restart.yml", "upgrade.yml", "tls_authority.yml", "names_install.yml"):
             assert "restarted" not in re.sub(r"#.*|name:.*", "", path.read_text()), path.name
 
 

@@ -344,7 +344,7 @@ def _why(
             "No reachable replica is receiving from the primary: it may be down, and too few replicas are reachable"
             " to fail over."
         )
-    if level not in (WELL, QUIET) and cluster.get("verdict") not in set(_LOST) - {WRITES_STALLED}:
+    if level not in (WELL, QUIET) and str(cluster.get("verdict")) not in set(_LOST) - {WRITES_STALLED}:
         silent = unreachable_members(cluster)
         yield from [f"Unreachable: {', '.join(silent)}."] if silent else []
         yield from describe_replication_problems(cluster, now)
@@ -399,7 +399,7 @@ def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[bac
     current, earlier = _next_step(cluster, backup_problem), str(open_recovery.get("next_step") or "")
     if (
         cluster.get("verdict") == open_recovery.get("verdict") == WRITES_STALLED
-        and open_recovery["outcome"] == "refused"
+        and open_recovery.get("outcome") == "refused"
     ):
         # An operator's failover would be refused too, and there is no reason yet to accept a loss.
         current = "The primary still has all data. To repair the replicas, run the playbook lossless.mysql_ha.site."
