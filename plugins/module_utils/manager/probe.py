@@ -42,7 +42,7 @@ DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 5.0, 0.9
 """Least seconds between two detailed polls."""
 
 _COLUMNS: tuple[tuple[str, str], ...] = (
-    ("server_uuid", "@@server_uuid"),
+    ("server_uuid", "@@GLOBAL.server_uuid"),
     ("read_only", "@@read_only"),
     ("offline", "@@offline_mode"),
     ("clock", "UNIX_TIMESTAMP(NOW(6))"),
@@ -134,7 +134,7 @@ def statement(
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
         status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
-        status_names += "".join(f",'{name}'" for name in _REFUSALS)
+        status_names += "".join(f", '{name}'" for name in _REFUSALS)
         # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"
@@ -158,7 +158,7 @@ def statement(
         "log_waits": log_waits,
     }
     # Short aliases, because the server sends them with every result.
-    columns = ", ".join(f"{expression} AS c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
+    columns = ",".join(f"{expression} AS c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
     return "SELECT " + columns.format(**values) + (_DETAILS if detailed else "") + _FROM
 
 
