@@ -113,9 +113,9 @@ _DETAILS = (
 
 _FROM = (
     " FROM (SELECT 1 AS one) AS one"
-    f" LEFT JOIN {SCHEMA}.term t ON t.revision = (SELECT MAX(revision) FROM {SCHEMA}.term)"
-    f" LEFT JOIN {SCHEMA}.heartbeat h ON h.server_uuid = t.primary_uuid"
-    " LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''"
+    f" LEFT JOIN {SCHEMA}.term AS t ON t.revision = (SELECT MAX(revision) FROM {SCHEMA}.term)"
+    f" LEFT JOIN {SCHEMA}.heartbeat AS h ON h.server_uuid = t.primary_uuid"
+    " LEFT JOIN performance_schema.replication_connection_status AS c ON c.CHANNEL_NAME = ''"
 )
 
 
