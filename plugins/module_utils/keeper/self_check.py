@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import math
 from typing import Any, Callable, Mapping, Optional, Sequence
 
@@ -100,6 +101,8 @@ class SelfCheck(Worker):
 
     def _problems(self, status: Mapping[str, Any]) -> list[Problem]:
         found, took = problems(status, self._failed), self._local_state.fastest_commit()
+        seconds = max((self._clock() - self._failing_since[name] for name in self._failed), default=0.0)
+        found = [dataclasses.replace(each, seconds=round(seconds, 1)) for each in found]
         if len(self._unserved_beats) >= HEARTBEATS_WITHOUT_LEASE:
             # The heartbeat row advances, so nothing else shows that clients are shut out.
             found.append(Problem("lease_not_held", f"its keeper admits no clients: {status['reason']}"))

@@ -172,6 +172,7 @@ class Reader:
         self._activity: Optional[Activity] = None
         self._problems: Optional[tuple[keeper_report.Problem, ...]] = None
         self._details_at, self._in_trouble = -math.inf, False
+        self._aborted_logins, self._aborted_at, self._was_writable = 0, -math.inf, False
 
     def takes_details(self, now: float) -> bool:
         """Return whether the poll that is sent now should be the detailed one."""
@@ -189,6 +190,7 @@ class Reader:
             return self._of_witness(_text(row[0]), asked_at, answered_at)
         if len(row) == len(_COLUMNS) + 2:
             if activity := write_stall_queries.parse_activity(_text(row[-2]), asked_at):
+                self._count_aborted_logins(activity, writable=row[1] == b"0")
                 self._activity, self._problems = activity, keeper_report.parse(_text(row[-1]))
         elif len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
@@ -230,15 +232,25 @@ class Reader:
             _text(row[30]),
             _text(row[31]),
             int(row[32] or 0) / 1e6,
-            refused=sum(int(status.get(name, 0)) for name in _REFUSALS) if status else None,
+            refused=sum(int(status.get(name, 0)) for name in _REFUSALS) + self._aborted_logins if status else None,
             activity=self._activity,
             keeper_problems=self._problems,
             applier_stopped=row[33] is not None,
             stopped_by_dump=bool(row[33] and dump_transaction(_text(row[33]))),
         )
         overdue = sample.clock - sample.beat_written_at > DETAILS_EVERY_IN_TROUBLE
-        self._in_trouble = sample.writable and (overdue or not sample.keeper_ok or bool(sample.routing_problem))
+        aborts = asked_at - self._aborted_at < DETAILS_EVERY
+        self._in_trouble = sample.writable and (
+            overdue or aborts or not sample.keeper_ok or bool(sample.routing_problem)
+        )
         return sample
+
+    def _count_aborted_logins(self, activity: Activity, *, writable: bool) -> None:
+        """Add those since the last detailed poll. Only a writable server reports them."""
+        if self._was_writable and self._activity and activity.aborted_logins > self._activity.aborted_logins:
+            self._aborted_logins += activity.aborted_logins - self._activity.aborted_logins
+            self._aborted_at = activity.at
+        self._was_writable = writable
 
     def _of_witness(self, text: str, asked_at: float, answered_at: float) -> Sample:
         try:

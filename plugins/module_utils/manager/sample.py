@@ -36,7 +36,7 @@ class Sample:
     * ``commit_delay``: ``binlog_group_commit_sync_delay`` in seconds, which flow control raises.
     * ``stopped_by_dump``: the applier has stopped at a dump of all databases (``schema_damage.py``).
     * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
-    * ``refused``: the connections that a primary has refused so far for lack of resources.
+    * ``refused``: the connections that a primary has refused so far, for lack of resources or in ``init_connect``.
     * ``activity``, ``keeper_problems``: from the last detailed poll. The latter is None if no keeper reported.
     """
 

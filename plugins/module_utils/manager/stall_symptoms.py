@@ -22,6 +22,8 @@ COMMIT, ROUTING, CONNECTIONS, PROXIES, CRAWL = "commit", "routing", "connections
 
 REFUSALS_APART = 5.0
 """Seconds without a refused connection after which the primary counts as accepting them again."""
+REPORT_DELAY = 5.0
+"""The most seconds for which a fault in routing counts as having stopped writes before it was reported."""
 ACTIVITY_VALID = 8.0
 """Seconds for which a sample of the primary's sessions is evidence."""
 KEEPER_DOWN = "its keeper is not running"
@@ -53,6 +55,7 @@ class Record:
     * ``routing_from``: since when its keeper reports that clients cannot reach it.
     * ``refusing_from``, ``refused_at``: the first and last of a series of refused connections. ``client_commits``,
       ``client_commit_at``: the transactions other than heartbeats during that series, and when they last grew.
+      ``aborted_logins``: the primary's counter before that series.
     """
 
     committed_at: float
@@ -63,6 +66,7 @@ class Record:
     routing_from: float = math.inf
     refusing_from: float = math.inf
     refused_at: float = -math.inf
+    aborted_logins: int = 0
     client_commits: int = 0
     client_commit_at: float = -math.inf
     disks: Mapping[str, DiskLatency] = dataclasses.field(default_factory=dict)
@@ -89,9 +93,7 @@ def update(before: Record, watched: ClusterState, primary: str, timing: Timing) 
     if not isinstance(sample, Sample):
         # Only the replicas show whether it still commits.
         return dataclasses.replace(record, committed_at=now) if arriving else record
-    record = dataclasses.replace(
-        record, sample=sample, routing_from=min(before.routing_from, now) if sample.routing_problem else math.inf
-    )
+    record = dataclasses.replace(record, sample=sample, routing_from=_routing_from(before, sample))
     if last is None:
         return record
     if sample.activity and last.activity and sample.activity is not last.activity:
@@ -101,6 +103,12 @@ def update(before: Record, watched: ClusterState, primary: str, timing: Timing) 
     if sample.beat != last.beat or (has_lease and sample.executed != last.executed):
         record = dataclasses.replace(record, committed_at=now, baseline=last.activity, progress_until=-math.inf)
     return _with_refusals(record, last, sample)
+
+
+def _routing_from(before: Record, sample: Sample) -> float:
+    """Return when the keeper's problem began. It reports one only after several tests have failed."""
+    lasted = [each.seconds for each in sample.keeper_problems or () if each.blocks_writes]
+    return min(before.routing_from, sample.asked_at - min(max(lasted), REPORT_DELAY)) if lasted else math.inf
 
 
 def _disks(before: Mapping[str, DiskLatency], watched: ClusterState) -> Mapping[str, DiskLatency]:
@@ -129,6 +137,8 @@ def _with_activity(record: Record, primary: str, last: Activity, activity: Activ
 def _with_refusals(record: Record, last: Sample, sample: Sample) -> Record:
     now = sample.asked_at
     if last.refused is not None and (sample.refused or 0) > last.refused:
+        if record.refusing_from > now and last.activity:
+            record = dataclasses.replace(record, aborted_logins=last.activity.aborted_logins)
         record = dataclasses.replace(record, refusing_from=min(record.refusing_from, now), refused_at=now)
     if now - record.refused_at >= REFUSALS_APART:
         return dataclasses.replace(record, refusing_from=math.inf) if record.refusing_from < math.inf else record
@@ -154,6 +164,8 @@ def find(
         yield Symptom(PROXIES, cause, max(each.cut_off[primary] for each in proxies))
     if sample and record.refusing_from <= now:
         why = ": max_connections is reached" if sample.activity and sample.activity.full else ""
+        if sample.activity and not why and sample.activity.aborted_logins > record.aborted_logins:
+            why = ": init_connect fails"
         total = record.refused_at - record.client_commit_at >= timing.stall
         excuse = "" if total else "connected clients can still commit"
         yield Symptom(CONNECTIONS, f"{primary} refuses new connections{why}", record.client_commit_at, total, excuse)

@@ -22,11 +22,15 @@ OK_LOCK = "lossless_ha.keeper_ok"
 
 @dataclasses.dataclass(frozen=True)
 class Problem:
-    """A fault in client routing on one host. ``blocks_writes``: as the primary, clients could not reach this host."""
+    """A fault in client routing on one host. ``blocks_writes``: as the primary, clients could not reach this host.
+
+    ``seconds``: for how long the keeper's tests of the client paths had been failing when it was reported.
+    """
 
     code: str
     message: str
     blocks_writes: bool = True
+    seconds: float = dataclasses.field(default=0.0, compare=False)
 
 
 Reports = Mapping[str, Optional[tuple[Problem, ...]]]
@@ -49,7 +53,10 @@ def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:
 def parse(text: str) -> Optional[tuple[Problem, ...]]:
     """Parse a report; return None if the text is not one."""
     try:
-        return tuple(Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"])) for e in json.loads(text))
+        return tuple(
+            Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"]), float(e.get("seconds", 0)))
+            for e in json.loads(text)
+        )
     except (KeyError, TypeError, ValueError):
         return None
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from typing import Any, Optional
 
+from ..mysql_errors import ER
 from .applier_progress import Holder
 from .schema import SCHEMA
 from .session import Session, StatementFailed
@@ -50,6 +51,8 @@ COUNTERS = f"JSON_OBJECT({_COUNTERS})"
 """SQL expression for ``parse_activity`` that omits the sessions. It is cheap enough to run every few seconds."""
 
 ACTIVITY = f"""JSON_OBJECT({_COUNTERS}, 'lock', ({_LOCK}), 'writers', ({_WRITERS}),
+    'aborted_logins', (SELECT SUM_ERROR_RAISED FROM performance_schema.events_errors_summary_global_by_error
+        WHERE ERROR_NUMBER = {ER.NEW_ABORTING_CONNECTION}),
     'data_writes', (SELECT SUM(COUNT_WRITE) FROM {_FILES}
         WHERE EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file', 'wait/io/file/innodb/innodb_temp_file')))"""
 """SQL expression for ``parse_activity``, for a primary."""
@@ -89,6 +92,7 @@ def _activity(found: Any, at: float) -> Activity:
         _holder(*lock[:3]) if lock else None,
         not lock or lock[3] != "TABLE",
         writers,
+        int(found.get("aborted_logins") or 0),
     )
 
 

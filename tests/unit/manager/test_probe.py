@@ -124,3 +124,8 @@ def test_incomplete_details_leave_the_last_ones(incomplete: bytes | None) -> Non
     assert (whole.activity.syncs, whole.activity.full, whole.keeper_problems) == (5, True, ())
     later = reader.read([*row(1), incomplete, None], 2.0, 2.0)
     assert (later.activity, later.keeper_problems) == (whole.activity, ())
+
+
+def test_logins_that_init_connect_aborts_count_as_refused_connections() -> None:
+    reader, details = probe.Reader("db1"), b'{"logs": [5, 0.1, 900], "full": 0, "aborted_logins": %d}'
+    assert [reader.read([*row(1), details % n, b"[]"], 1.0, 1.0).refused for n in (7, 7, 10)] == [0, 0, 3]

@@ -183,6 +183,8 @@ def test_primary_that_commits_only_now_and_then_is_moved_after_a_minute():
 def test_routing_problem_moves_the_primary_unless_all_have_it():
     broken = having(keeper_problems=(Problem("new_code", "the write port is gone"),))
     assert Cluster().run(60, broken, commits=always) == 10.5
+    reported_late = having(keeper_problems=(Problem("write_port_failed", "timed out", seconds=4),))
+    assert Cluster().run(60, reported_late, commits=always) == 6.5
     cluster = Cluster()
     assert cluster.run(60, broken, broken, commits=always) is None
     assert cluster.status.level == severity.PERSON
