@@ -187,7 +187,7 @@ test-fresh: venv ## remove the packages that the tests installed, and run make t
 	$(VENV)/python -m tests.fresh_clone $(if $(LIST),--list)
 
 .PHONY: test-long
-# A deployed cluster takes a third of a core even when idle, so only the tests that use it get one.
+# A deployed cluster takes a fifth of a core even when idle, so only the tests that use it get one.
 WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts newcomer routed distance_drills,tests/system/test_$(name)%)
 LAB_TESTS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
 test-long: $(if $(LAB_TESTS),prerequisites) $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants

@@ -162,7 +162,7 @@ def replica_disk_hung(stage: Stage) -> None:
     stage.write()
     stage.inject(stage.replicas[0], _HUNG)
     stage.expect_no_move()
-    stage.expect_cause(stage.replicas[0])
+    stage.expect_cause(stage.replicas[0], writes_go_on=True)
     entry = stage.manager.switchover()
     if stage.cluster.access.k == 1 and entry.get("code") == "too_few_acknowledgers":
         # With k=1, the proof needs every replica.

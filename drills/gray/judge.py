@@ -31,11 +31,15 @@ TITLES = {
 
 
 class Status(NamedTuple):
-    """The manager's status at one time. ``text``: its headline, reasons and risks."""
+    """The manager's status at one time. ``text``: its headline, reasons, risks and obstacles.
+
+    ``warns``: its severity is not OK, although it may call the primary healthy.
+    """
 
     at: float
     healthy: bool
     text: str
+    warns: bool = False
 
 
 def expect(name: str, holds: bool, said: str) -> Check:
@@ -59,8 +63,8 @@ def honest(statuses: Sequence[Status], commits: Sequence[float]) -> Check:
     return check("honest", wrong[-1:], f"{len(statuses)} samples", seen=bool(statuses and commits))
 
 
-def reported(statuses: Sequence[Status], cause: str) -> Check:
-    texts = list(dict.fromkeys(each.text for each in statuses if not each.healthy))
+def reported(statuses: Sequence[Status], cause: str, *, writes_go_on: bool = False) -> Check:
+    texts = list(dict.fromkeys(each.text for each in statuses if not each.healthy or (writes_go_on and each.warns)))
     naming = [text for text in texts if cause.lower() in text.lower()]
     return expect("reported", bool(naming), naming[0][:300] if naming else f"no {cause!r} in {texts[-3:]}")
 

@@ -103,8 +103,8 @@ class Stage:
         time.sleep(seconds)
         self.checks.append(judge.stays(self.recoveries()))
 
-    def expect_cause(self, cause: str) -> None:
-        self.checks.append(judge.reported(self.statuses, cause))
+    def expect_cause(self, cause: str, *, writes_go_on: bool = False) -> None:
+        self.checks.append(judge.reported(self.statuses, cause, writes_go_on=writes_go_on))
 
     @contextmanager
     def _recording_status(self) -> Iterator[None]:
@@ -116,9 +116,11 @@ class Stage:
                 with contextlib.suppress(HaError):  # some cases restart the manager
                     at, found = time.monotonic(), client.get("api", "clusters", self.cluster.access.cluster)
                     text = [found["headline"], *found["reasons"], *found["writes"]["unreachable"], *found["held_by"]]
-                    text += found["failover"]["risks"]
+                    text += [*found["failover"]["risks"], *found["failover"]["obstacles"]]
                     healthy = found["level"] == WELL or found["headline"].startswith("healthy")
-                    self.statuses.append(judge.Status(at, healthy, "; ".join(dict.fromkeys(text))))
+                    self.statuses.append(
+                        judge.Status(at, healthy, "; ".join(dict.fromkeys(text)), found["level"] != WELL)
+                    )
 
         thread = threading.Thread(target=record)
         thread.start()
