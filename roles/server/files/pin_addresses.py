@@ -158,12 +158,12 @@ def read_names(directory: Path) -> list[str]:
 
 
 def main(directory: Path, state: Path) -> None:
-    pins, lookup, due = Pins(Path("/etc/hosts"), state), threading.Thread(), 0.0
+    pins, lookup, due = Pins(Path("/etc/hosts"), state), None, 0.0
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         while True:
             names = read_names(directory)
-            if time.monotonic() >= due and not lookup.is_alive():
+            if time.monotonic() >= due and not (lookup and lookup.is_alive()):
                 lookup = threading.Thread(target=pins.look_up, args=(names,), daemon=True)
                 lookup.start()
                 due = time.monotonic() + LOOK_UP_EVERY
