@@ -318,9 +318,9 @@ class Manager:
         stall = self._assess_stall(cluster, watched, detected, now)
         found = write_stall.amend(detected, stall)
         cluster.commits = detected.verdict == verdict.HEALTHY
-        if found.verdict == verdict.HEALTHY:
+        if cluster.commits and not (stall.symptom and stall.symptom.total):
             cluster.good_at = now
-            if cluster.check_refusals:
+            if cluster.check_refusals and not stall.symptom:
                 # A refusal changed nothing, so none needs an operator once its primary takes writes again.
                 cluster.check_refusals = False
                 done = self._journals.submit(self._history.acknowledge_refusals, config.name, found.primary_uuid)
