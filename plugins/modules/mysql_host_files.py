@@ -14,6 +14,7 @@ description:
   - Converges the entries in their order, and stops at the first that fails. A file is replaced atomically, and only if
     its content differs.
   - After a change below C(/etc/systemd/system), systemd is reloaded before the next entry outside that directory.
+  - As root, it refuses a path with an unprivileged user's link to a file of another user.
   - Meant for the roles of this collection.
 options:
   files:
@@ -30,9 +31,10 @@ options:
         description:
           - V(directory) also creates missing parents, with mode 0755. V(any_directory) does the same, but leaves an
             existing directory as it is.
-          - V(permissions) sets only the owner, group and mode, and only if the path exists.
+          - V(permissions) sets only the owner, group and mode, and only if the path exists. V(any_content) does the
+            same for a file, and creates an empty one if it is missing.
         type: str
-        choices: [file, directory, any_directory, permissions]
+        choices: [file, directory, any_directory, permissions, any_content]
         default: file
       mode:
         description: The mode in octal, with a leading zero and in quotes.
@@ -143,7 +145,7 @@ SPEC: dict[str, Any] = {
             "path": {"type": "path", "required": True},
             "state": {
                 "type": "str",
-                "choices": ["file", "directory", "any_directory", "permissions"],
+                "choices": ["file", "directory", "any_directory", "permissions", "any_content"],
                 "default": "file",
             },
             "mode": {"type": "str", "required": True},

@@ -11,14 +11,16 @@ import os
 import pwd
 import stat
 import tempfile
-from typing import Optional, Sequence
+from typing import Optional, Sequence, Union
 
 from ..commands import Ended
 from ..durable_file import sync_directory
 from ..errors import HaError, os_error
+from ..safe_path import UnsafeLink, pinned
 from . import programs
 
 FILE, DIRECTORY, ANY_DIRECTORY, PERMISSIONS = "file", "directory", "any_directory", "permissions"
+ANY_CONTENT = "any_content"
 UNIT_DIRECTORY = "/etc/systemd/system/"
 _SELINUX = "security.selinux"
 _UNCHANGED = -1
@@ -64,7 +66,7 @@ class _Permissions:
         owned = self.uid in (_UNCHANGED, info.st_uid) and self.gid in (_UNCHANGED, info.st_gid)
         return owned and stat.S_IMODE(info.st_mode) == self.mode
 
-    def apply(self, target: str) -> None:
+    def apply(self, target: Union[str, int]) -> None:
         os.chown(target, self.uid, self.gid)
         os.chmod(target, self.mode)
 
@@ -98,6 +100,8 @@ def converge(entries: Sequence[Entry], *, dry: bool) -> list[Change]:
 
 def file_error(error: OSError) -> HaError:
     next_step = "Check the path, its permissions and the free space on this host, and run again."
+    if isinstance(error, UnsafeLink):
+        next_step = "Find out who made the link, and remove it. If it is yours, make it a symbolic link that root owns."
     return os_error("file_error", error.filename or "cannot write a file", error, next_step)
 
 
@@ -142,22 +146,29 @@ def _generated(entry: Entry, *, dry: bool) -> Entry:
 
 
 def _converge(entry: Entry, wanted: _Permissions, *, dry: bool) -> Optional[Change]:
-    try:
-        info = os.stat(entry.path)
-    except FileNotFoundError:
-        if entry.state == PERMISSIONS:
-            return None
-        if not dry:
-            (_write if entry.state == FILE else _create_directory)(entry, wanted)
-        return Change(entry.path, "", _heading(entry.path, wanted) + (entry.content or ""))
-    if entry.state != PERMISSIONS and stat.S_ISDIR(info.st_mode) == (entry.state == FILE):
-        kind = FILE if entry.state == FILE else DIRECTORY
+    with contextlib.ExitStack() as stack:
+        try:
+            target = stack.enter_context(pinned(entry.path))
+        except FileNotFoundError:
+            if entry.state == PERMISSIONS:
+                return None
+            if not dry:
+                (_write if entry.state in (FILE, ANY_CONTENT) else _create_directory)(entry, wanted)
+            return Change(entry.path, "", _heading(entry.path, wanted) + (entry.content or ""))
+        return _update(entry, target, wanted, dry=dry)
+
+
+def _update(entry: Entry, target: str, wanted: _Permissions, *, dry: bool) -> Optional[Change]:
+    info = os.stat(target)
+    kind, is_kind = (FILE, stat.S_ISREG) if entry.state in (FILE, ANY_CONTENT) else (DIRECTORY, stat.S_ISDIR)
+    # A masked unit is a link to /dev/null.
+    if entry.state != PERMISSIONS and not is_kind(info.st_mode) and not (entry.data and stat.S_ISCHR(info.st_mode)):
         raise HaError("file_error", f"{entry.path} is not a {kind}", next_step="Move it away, and run again.")
     if entry.state == ANY_DIRECTORY:
         return None
     old = b""
     if entry.state == FILE:
-        with open(entry.path, "rb") as file:
+        with open(target, "rb") as file:
             old = file.read()
     if old == entry.data and wanted.match(info):
         return None
@@ -170,7 +181,7 @@ def _converge(entry: Entry, wanted: _Permissions, *, dry: bool) -> Optional[Chan
     before, after = _heading(entry.path, current), _heading(entry.path, wanted)
     if old == entry.data:
         if not dry:
-            wanted.apply(entry.path)
+            wanted.apply(target)
         return Change(entry.path, before, after)
     if not dry:
         _write(entry, wanted)
@@ -189,41 +200,53 @@ def _create_directory(entry: Entry, wanted: _Permissions) -> None:
     # Parents must be open to the owner, whatever the umask is.
     umask = os.umask(0o022)
     try:
-        os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
+        _make_directories(path, 0o700)
     finally:
         os.umask(umask)
-    os.makedirs(path, 0o700, exist_ok=True)
-    wanted.apply(path)
+    with pinned(path) as target:
+        wanted.apply(target)
+
+
+def _make_directories(path: str, mode: int) -> None:
+    parent, name = os.path.split(path)
+    if parent and not os.path.lexists(parent):
+        _make_directories(parent, 0o755)
+    with pinned(parent or ".") as place, contextlib.suppress(FileExistsError):
+        os.mkdir(os.path.join(place, name), mode)
 
 
 def _write(entry: Entry, wanted: _Permissions) -> None:
     directory, name = os.path.split(entry.path)
     if not os.path.isdir(directory or "."):
         raise HaError("file_error", f"the directory of {entry.path} does not exist", next_step="Create it first.")
-    handle, temporary = tempfile.mkstemp(prefix=f".{name}.", suffix=".new", dir=directory or ".")
-    try:
-        with open(handle, "wb") as file:
-            file.write(entry.data)
-            file.flush()
-            _validate(entry, temporary)
-            _copy_selinux_context(entry.path, temporary)
-            wanted.apply(temporary)
-            os.fsync(handle)
-        os.replace(temporary, entry.path)
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(temporary)
-    sync_directory(directory)
+    with pinned(directory or ".") as place:
+        handle, temporary = tempfile.mkstemp(prefix=f".{name}.", suffix=".new", dir=place)
+        try:
+            with open(handle, "wb") as file:
+                file.write(entry.data)
+                file.flush()
+                _validate(entry, os.path.abspath(os.path.join(directory, os.path.basename(temporary))))
+                _copy_selinux_context(entry.path, handle)
+                wanted.apply(handle)
+                os.fsync(handle)
+            os.replace(temporary, os.path.join(place, name))
+        except OSError as error:
+            error.filename = entry.path
+            raise
+        finally:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(temporary)
+        sync_directory(place)
 
 
-def _copy_selinux_context(old: str, new: str) -> None:
+def _copy_selinux_context(old: str, new: int) -> None:
     """Keep the context of the file that is replaced. A new file has that of its directory."""
     context = _selinux_context(old)
     if context is not None and context != _selinux_context(new):
         os.setxattr(new, _SELINUX, context)
 
 
-def _selinux_context(path: str) -> Optional[bytes]:
+def _selinux_context(path: Union[str, int]) -> Optional[bytes]:
     """Return None if there is no such file, or no SELinux. A report is also written on a controller with macOS."""
     try:
         return os.getxattr(path, _SELINUX) if hasattr(os, "getxattr") else None

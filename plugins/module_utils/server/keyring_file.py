@@ -19,6 +19,8 @@ import struct
 import sys
 from typing import Optional, Sequence
 
+from ..safe_path import pinned
+
 _READ, _WRITE = (1, 2) if platform.machine().startswith(("ppc", "mips", "sparc")) else (2, 1)
 _GET_FLAGS = _READ << 30 | struct.calcsize("l") << 16 | 0x6601
 _SET_FLAGS = _WRITE << 30 | struct.calcsize("l") << 16 | 0x6602
@@ -36,7 +38,8 @@ def make_synchronous(path: str) -> bool:
     """
     changed = False
     for each in (path, os.path.dirname(path)):
-        handle = os.open(each, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+        with pinned(each) as target:
+            handle = os.open(target, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
         try:
             if not os.fstatvfs(handle).f_flag & os.ST_SYNCHRONOUS and not _flags(handle) & _SYNCHRONOUS:
                 fcntl.ioctl(handle, _SET_FLAGS, array.array("I", [_flags(handle) | _SYNCHRONOUS, 0]))

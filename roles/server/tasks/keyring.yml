@@ -17,28 +17,12 @@
     fail_msg: "MySQL on {{ inventory_hostname }}: {{ __server_keyring.problems | join(' ') }} The keyring was not changed."
     quiet: true
 
-- name: Keyring | Create the directory
-  ansible.builtin.file:
-    path: "{{ __server_keyring_file | dirname }}"
-    state: directory
-    owner: mysql
-    group: mysql
-    mode: "0750"
-
-# The unit does not start without it: mysqld would create an empty one, for example on an unmounted disk.
-- name: Keyring | Create an empty keyring file
-  ansible.builtin.copy:
-    content: ""
-    dest: "{{ __server_keyring_file }}"
-    force: false
-    owner: mysql
-    group: mysql
-    mode: "0600"
-
-- name: Keyring | Let only mysql use the keyring file
+# The unit does not start without the file: mysqld would create an empty one, for example on an unmounted disk.
+- name: Keyring | Create the keyring file, and let only mysql use it
   lossless.mysql_ha.mysql_host_files:
     files:
-      - {path: "{{ __server_keyring_file }}", state: permissions, owner: mysql, group: mysql, mode: "0600"}
+      - {path: "{{ __server_keyring_file | dirname }}", state: directory, owner: mysql, group: mysql, mode: "0750"}
+      - {path: "{{ __server_keyring_file }}", state: any_content, owner: mysql, group: mysql, mode: "0600"}
 
 # MySQL never syncs the file.
 - name: Keyring | Make writes to the keyring synchronous

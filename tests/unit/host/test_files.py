@@ -179,3 +179,60 @@ def test_a_failed_generation_keeps_the_old_file(tmp_path):
     with pytest.raises(HaError, match="no CA key") as raised:
         changed(Entry(str(file), "0644", generate=program, regenerate=True))
     assert raised.value.code == "generation_failed" and file.read_text() == "old"
+
+
+def test_any_content_creates_an_empty_file_and_keeps_an_existing_one(tmp_path):
+    file = tmp_path / "keyring"
+    assert changed(Entry(str(file), "0640", "any_content")) and file.read_text() == ""
+    file.write_text("keys")
+    assert changed(Entry(str(file), "0600", "any_content")) and (file.read_text(), mode(file)) == ("keys", 0o600)
+
+
+@pytest.fixture
+def link(tmp_path):
+    """Return a function that makes an unprivileged user's link in that user's directory."""
+    if os.geteuid():
+        pytest.skip("needs root")
+    (tmp_path / "private").mkdir(0o700)
+    (tmp_path / "private/key").write_text("canary")
+    (tmp_path / "service").mkdir()
+    os.chown(tmp_path / "service", 1, 1)
+
+    def make(target):
+        (tmp_path / "service/link").symlink_to(f"../{target}")
+        os.lchown(tmp_path / "service/link", 1, 1)
+        return f"{tmp_path}/service/link"
+
+    return make
+
+
+@pytest.mark.parametrize(
+    ("target", "below", "entry"),
+    [
+        ("private/key", "", {"state": "permissions"}),
+        ("private/key", "", {"state": "any_content"}),
+        ("private/key", "", {"content": "the diff would show the target"}),
+        ("private", "", {"state": "directory"}),
+        ("private", "/a/b", {"state": "directory"}),
+        ("private", "/key", {"generate": ["true"]}),
+        ("private", "/new", {"content": ""}),
+    ],
+)
+def test_a_service_user_cannot_redirect_root_with_a_link(tmp_path, link, target, below, entry):
+    with pytest.raises(HaError, match="unprivileged user's link"):
+        changed(Entry(link(target) + below, "0777", owner="daemon", **entry))
+    private = tmp_path / "private"
+    assert [path.stat().st_uid for path in (private, *private.iterdir())] == [0, 0]
+
+
+def test_a_hard_link_to_a_file_of_another_user_is_refused(tmp_path, link):
+    os.link(tmp_path / "private/key", tmp_path / "service/key")
+    with pytest.raises(HaError, match="unprivileged user's link"):
+        changed(Entry(f"{tmp_path}/service/key", "0600", "permissions", owner="daemon"))
+
+
+@pytest.mark.parametrize(("path", "owner"), [("private", 1), ("service/link", 0), ("service", 0)])
+def test_a_link_is_followed_if_root_made_it_or_its_owner_has_the_target(tmp_path, link, path, owner):
+    entry = Entry(link("private"), "0750", "directory")
+    os.lchown(tmp_path / path, owner, owner)
+    assert changed(entry) and mode(tmp_path / "private") == 0o750
