@@ -27,15 +27,21 @@ import functools
 import re
 from typing import Any
 
+from ansible.errors import AnsibleLookupError
 from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
+from ansible.utils.display import Display
 
 from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
+from ..plugin_utils.certificate_names import find_objection
 from ..plugin_utils.protected_settings import is_protected
 from ..plugin_utils.variables import host_value, task_value
 
 _WILDCARDS = ("0.0.0.0", "::")
+_DECIDE_NAMES = re.compile(
+    r"(mysql_ha|server|server_admin|manager_https)_address|\w*server_(tls|ca|certificate)_\w+|(mysql_ha|manager)_tls_names"
+)
 
 
 class LookupModule(LookupBase):
@@ -117,6 +123,28 @@ class LookupModule(LookupBase):
             if addresses := self._listen_addresses(host):
                 names += [host, self._value("mysql_ha_address", host), *addresses]
         return [name.strip("[]") for name in names if name.strip("[]") not in _WILDCARDS]
+
+    def certificate_names(self) -> list[str]:
+        """Those from the inventory, and those that the host reports unless they are another's."""
+        host, facts = self._variables["inventory_hostname"], self._variables["ansible_facts"]
+        # Ansible lets a fact override a variable of the inventory.
+        if forged := sorted(filter(_DECIDE_NAMES.fullmatch, facts)):
+            raise AnsibleLookupError(
+                f"No certificate is issued for {host}: its facts set {', '.join(forged)}. Set that in the inventory,"
+                " and run with --flush-cache. If none of your tasks has set it, the host may be compromised."
+            )
+        own = [name for name in self._templar.template(self._variables["__server_tls_inventory_names"]) if name]
+        taken = self._variables.get("__server_tls_taken", {}).get("commands", {}).get("names", {}).get("stdout", "")
+        foreign = [*self._variables["groups"]["all"], *re.findall(r"DNS:([^,\s]+)", taken)]
+        for server in (each for each in self._hosts("database") if each != host):
+            foreign += [self._value("mysql_ha_address", server), *self._value("mysql_ha_tls_names", server)]
+        reported = []
+        for name in (str(facts[key]) for key in ("hostname", "fqdn") if facts.get(key)):
+            if objection := find_objection(name, own, foreign):
+                Display().warning(f"The certificate of {host} omits the name {name!r} from its facts: {objection}.")
+            else:
+                reported.append(name)
+        return [*own[:1], *reported, *own[1:]]
 
     def haproxy_endpoints(self) -> list[dict[str, Any]]:
         """The drill writes through the HAProxy on its own host, or else through each one that it can reach."""

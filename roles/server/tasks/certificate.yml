@@ -10,4 +10,4 @@
   vars:
     __server_tls_directory: "{{ server_certificate_directory }}"
     __server_tls_group: "{{ server_certificate_group }}"
-    __server_tls_given_names: []
+    __server_tls_given_names: "{{ __server_certificate_names | default([]) }}"

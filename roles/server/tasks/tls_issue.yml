@@ -69,13 +69,21 @@
           - "{{ __server_tls_directory }}/key.pem"
           - -utf8
           - -subj
-          # The host names are in subjectAltName. The CN is only informational, and limited to 64 characters.
-          - "/CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
+          - "/{{ __server_tls_subject }}"
   vars:
     __server_tls_key_command: >-
       {{ ['openssl', 'genpkey', '-algorithm'] + (['RSA', '-pkeyopt', 'rsa_keygen_bits:2048'] if server_certificate_rsa | default(false)
          else ['EC', '-pkeyopt', 'ec_paramgen_curve:P-256']) }}
   register: __server_tls_installed
+
+- name: TLS | Read the names that the CA has signed for the servers and for other services
+  lossless.mysql_ha.mysql_host_info:
+    commands:
+      names: [grep, -rh, "--include=*.ext", "--exclude={{ inventory_hostname }}.ext", "--exclude={{ inventory_hostname }}@*",
+              "--exclude=*@{{ server_certificate_group }}.ext", ^subjectAltName, "{{ __server_ca_directory }}"]
+  delegate_to: "{{ server_tls_ca_host }}"
+  register: __server_tls_taken
+  when: server_certificate_directory is defined
 
 - name: TLS | Issue a new certificate
   ansible.builtin.include_tasks: tls_sign.yml

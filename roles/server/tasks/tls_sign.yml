@@ -12,6 +12,14 @@
       - path: "{{ __server_ca_directory }}/{{ __server_tls_name }}.csr"
         content: "{{ __server_tls_installed.found.commands.csr.stdout }}\n"
         mode: "0600"
+        # The subject is copied from the host's request, and some clients compare the CN with the server's name.
+        validate:
+          - sh
+          - -c
+          - >-
+            test "$(openssl req -noout -subject -nameopt utf8,sep_comma_plus -in "$1")" = "subject=$0"
+            || { echo "the host has requested another subject than $0, and may be compromised"; exit 1; }
+          - "{{ __server_tls_subject }}"
       - path: "{{ __server_ca_directory }}/{{ __server_tls_name }}.ext"
         content: "{{ lookup('ansible.builtin.template', 'cert.ext.j2') }}"
         mode: "0600"

@@ -124,10 +124,12 @@ __server_tls_ca_name: >-
 __server_tls_given_names: >-
   {{ query('lossless.mysql_ha.value', 'server_tls_names', 'server_tls_virtual_addresses') | flatten
      + lookup('lossless.mysql_ha.derived', 'haproxy_names') }}
-__server_tls_all_names: >-
-  {{ ([inventory_hostname, ansible_facts.hostname, ansible_facts.fqdn, server_address, server_admin_address,
-       'localhost', '127.0.0.1', '::1'] + (__server_tls_given_names | map('regex_replace', '/[0-9]+$', '')))
-     | reject('equalto', '') | unique | sort }}
+__server_tls_inventory_names: >-
+  {{ [inventory_hostname, server_address, server_admin_address, 'localhost', '127.0.0.1', '::1']
+     + __server_tls_given_names | map('regex_replace', '/[0-9]+$', '') | list }}
+__server_tls_all_names: "{{ lookup('lossless.mysql_ha.derived', 'certificate_names') | unique | sort }}"
+# The host names are in subjectAltName. The CN is limited to 64 characters.
+__server_tls_subject: "CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
 __server_tls_directory_entry: {path: "{{ __server_tls_directory }}", state: directory, owner: root, group: root, mode: "0755"}
 __server_tls_key_entry:
   {path: "{{ __server_tls_directory }}/key.pem", owner: root, group: "{{ __server_tls_group }}", mode: "0640"}
