@@ -11,6 +11,7 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server import write_stall
+from ..server.client_errors import ClientErrors
 from ..server.deadline import Deadline
 from ..server.pool import in_background
 from . import health, heartbeat, metadata, notices, read, stall, vitals
@@ -57,7 +58,7 @@ class StallWatch:
         self._stall: Optional[Stall] = None
         self._routers = stall.Routers()
         self._disks: dict[str, write_stall.DiskLatency] = {}
-        self._client_commits = 0
+        self._client_commits, self._errors = 0, ClientErrors()
 
     def run(self, serving: Callable[[], Optional[Node]], end: threading.Event) -> None:
         """:param serving: returns the last known state of the member, unless it is outside the group or leaving."""
@@ -169,11 +170,13 @@ class StallWatch:
             del self._disks[own.name]
         for name, each in found.items():
             self._disks[name] = self._disks.get(name, write_stall.DiskLatency()).with_sample(each.activity)
+        self._errors = self._errors.after(found[own.name].activity.errors, now)
         complaint = (
             self._of_connections(found, found[own.name].commits - heartbeats, now)
             or stall.of_routers(own.name, self._routers, self._watched_since, now)
             or stall.of_disk(own.name, self._disks)
             or self._of_absent_routers(now)
+            or self._of_client_errors(now)
         )
         if complaint is None or not complaint.better:
             return complaint.trouble if complaint else None
@@ -187,11 +190,21 @@ class StallWatch:
 
     def _of_connections(self, found: Mapping[str, Vitals], client_commits: int, now: float) -> Optional[Complaint]:
         """Time a primary that admits no client. While those that are connected commit, a move would only hurt them."""
-        full = found[self._config.name].activity.full
-        if not full or abs(client_commits - self._client_commits) > _UNCOUNTED_COMMITS:
+        name, error = self._config.name, self._errors.recent(now)
+        refusing = self._of_client_errors(now) if error and error.of_server else None
+        if found[name].activity.full:
+            refusing = Complaint(Trouble(health.NO_FREE_CONNECTION))
+        if refusing is None or abs(client_commits - self._client_commits) > _UNCOUNTED_COMMITS:
             self._admitted_at, self._client_commits = now, client_commits
-        better = tuple(name for name, each in found.items() if not each.activity.full)
-        return Complaint(Trouble(health.NO_FREE_CONNECTION), self._admitted_at, better) if full else None
+        better = tuple(other for other, each in found.items() if other != name and not each.activity.full)
+        return Complaint(refusing.trouble, self._admitted_at, better) if refusing else None
+
+    def _of_client_errors(self, now: float) -> Optional[Complaint]:
+        if (error := self._errors.recent(now)) is None:
+            return None
+        return Complaint(
+            Trouble(f"it refuses clients: {error.cause}", f"On {self._config.name}, run: {error.statement}")
+        )
 
     def _of_absent_routers(self, now: float) -> Optional[Complaint]:
         name, user = self._config.name, self._config.router_user

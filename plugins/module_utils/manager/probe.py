@@ -23,6 +23,7 @@ import math
 from typing import AbstractSet, Mapping, Optional, Sequence
 
 from ..server import disk_full, keeper_report, out_of_band_heartbeat, witness, write_stall_queries
+from ..server.client_errors import ClientErrors
 from ..server.dialect import Dialect
 from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
@@ -37,6 +38,8 @@ Row = Sequence[Optional[bytes]]
 
 _STATUS = ("clients", "wait_sessions", "no_tx", "status")
 _REFUSALS = ("Connection_errors_max_connections", "Connection_errors_internal", "Connection_errors_accept")
+_ABORTED = "Aborted_clients"
+"""It rises when ``init_connect`` fails, and for harmless reasons, so it only prompts a detailed poll."""
 
 DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 5.0, 0.9
 """Least seconds between two detailed polls."""
@@ -134,7 +137,7 @@ def statement(
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
         status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
-        status_names += "".join(f", '{name}'" for name in _REFUSALS)
+        status_names += "".join(f", '{name}'" for name in (*_REFUSALS, _ABORTED))
         # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"
@@ -172,7 +175,8 @@ class Reader:
         self._activity: Optional[Activity] = None
         self._problems: Optional[tuple[keeper_report.Problem, ...]] = None
         self._details_at, self._in_trouble = -math.inf, False
-        self._aborted_logins, self._aborted_at, self._was_writable = 0, -math.inf, False
+        self._errors = ClientErrors()
+        self._aborted: Optional[str] = None
 
     def takes_details(self, now: float) -> bool:
         """Return whether the poll that is sent now should be the detailed one."""
@@ -190,7 +194,7 @@ class Reader:
             return self._of_witness(_text(row[0]), asked_at, answered_at)
         if len(row) == len(_COLUMNS) + 2:
             if activity := write_stall_queries.parse_activity(_text(row[-2]), asked_at):
-                self._count_aborted_logins(activity, writable=row[1] == b"0")
+                self._errors = self._errors.after(activity.errors, asked_at)
                 self._activity, self._problems = activity, keeper_report.parse(_text(row[-1]))
         elif len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
@@ -232,25 +236,20 @@ class Reader:
             _text(row[30]),
             _text(row[31]),
             int(row[32] or 0) / 1e6,
-            refused=sum(int(status.get(name, 0)) for name in _REFUSALS) + self._aborted_logins if status else None,
+            refused=sum(int(status.get(name, 0)) for name in _REFUSALS) + self._errors.of_server if status else None,
+            client_error=self._errors.recent(asked_at),
             activity=self._activity,
             keeper_problems=self._problems,
             applier_stopped=row[33] is not None,
             stopped_by_dump=bool(row[33] and dump_transaction(_text(row[33]))),
         )
         overdue = sample.clock - sample.beat_written_at > DETAILS_EVERY_IN_TROUBLE
-        aborts = asked_at - self._aborted_at < DETAILS_EVERY
+        aborts = sample.client_error is not None or self._aborted not in (None, status.get(_ABORTED))
+        self._aborted = status.get(_ABORTED)
         self._in_trouble = sample.writable and (
             overdue or aborts or not sample.keeper_ok or bool(sample.routing_problem)
         )
         return sample
-
-    def _count_aborted_logins(self, activity: Activity, *, writable: bool) -> None:
-        """Add those since the last detailed poll. Only a writable server reports them."""
-        if self._was_writable and self._activity and activity.aborted_logins > self._activity.aborted_logins:
-            self._aborted_logins += activity.aborted_logins - self._activity.aborted_logins
-            self._aborted_at = activity.at
-        self._was_writable = writable
 
     def _of_witness(self, text: str, asked_at: float, answered_at: float) -> Sample:
         try:

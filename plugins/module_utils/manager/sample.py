@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
+from ..server.client_errors import ClientError
 from ..server.keeper_report import Problem
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, ON, TLS_FAILED, TermRow, WitnessTail
 from ..server.write_stall import Activity
@@ -36,7 +37,8 @@ class Sample:
     * ``commit_delay``: ``binlog_group_commit_sync_delay`` in seconds, which flow control raises.
     * ``stopped_by_dump``: the applier has stopped at a dump of all databases (``schema_damage.py``).
     * ``witness``: set on a witness, which applies nothing and so has no heartbeat row.
-    * ``refused``: the connections that a primary has refused so far, for lack of resources or in ``init_connect``.
+    * ``refused``: how often a primary has refused clients that another server would serve. ``client_error``: an error
+      that they are getting.
     * ``activity``, ``keeper_problems``: from the last detailed poll. The latter is None if no keeper reported.
     """
 
@@ -80,6 +82,7 @@ class Sample:
     applier_stopped: bool = False
     stopped_by_dump: bool = False
     refused: Optional[int] = None
+    client_error: Optional[ClientError] = None
     activity: Optional[Activity] = None
     keeper_problems: Optional[tuple[Problem, ...]] = None
 

@@ -55,7 +55,6 @@ class Record:
     * ``routing_from``: since when its keeper reports that clients cannot reach it.
     * ``refusing_from``, ``refused_at``: the first and last of a series of refused connections. ``client_commits``,
       ``client_commit_at``: the transactions other than heartbeats during that series, and when they last grew.
-      ``aborted_logins``: the primary's counter before that series.
     """
 
     committed_at: float
@@ -66,7 +65,6 @@ class Record:
     routing_from: float = math.inf
     refusing_from: float = math.inf
     refused_at: float = -math.inf
-    aborted_logins: int = 0
     client_commits: int = 0
     client_commit_at: float = -math.inf
     disks: Mapping[str, DiskLatency] = dataclasses.field(default_factory=dict)
@@ -79,6 +77,17 @@ def recent_sample(mark: MemberState) -> Optional[Sample]:
 
 def has_keepers(watched: ClusterState) -> bool:
     return any(m.sample and not m.sample.witness and m.sample.keeper_runs for m in watched.marks.values())
+
+
+def is_closed_by_restart(primary: Sample, watched: ClusterState) -> bool:
+    """Return whether the primary is read-only because it has restarted, while its replicas kept running.
+
+    If they have restarted too, as after a power loss or a restore, it is the best primary and is waited for.
+    """
+    started = primary.activity.started if primary.activity else 0.0
+    if primary.writable or primary.offline or not 0 < primary.beat_written_at < started or not has_keepers(watched):
+        return False
+    return all(m.sample and m.sample.last_queued for m in reachable_semi_sync_replicas(watched).values())
 
 
 def update(before: Record, watched: ClusterState, primary: str, timing: Timing) -> Record:
@@ -137,8 +146,6 @@ def _with_activity(record: Record, primary: str, last: Activity, activity: Activ
 def _with_refusals(record: Record, last: Sample, sample: Sample) -> Record:
     now = sample.asked_at
     if last.refused is not None and (sample.refused or 0) > last.refused:
-        if record.refusing_from > now and last.activity:
-            record = dataclasses.replace(record, aborted_logins=last.activity.aborted_logins)
         record = dataclasses.replace(record, refusing_from=min(record.refusing_from, now), refused_at=now)
     if now - record.refused_at >= REFUSALS_APART:
         return dataclasses.replace(record, refusing_from=math.inf) if record.refusing_from < math.inf else record
@@ -163,12 +170,10 @@ def find(
         cause = f"no proxy can reach {primary} ({', '.join(each.name for each in proxies)})"
         yield Symptom(PROXIES, cause, max(each.cut_off[primary] for each in proxies))
     if sample and record.refusing_from <= now:
-        why = ": max_connections is reached" if sample.activity and sample.activity.full else ""
-        if sample.activity and not why and sample.activity.aborted_logins > record.aborted_logins:
-            why = ": init_connect fails"
-        total = record.refused_at - record.client_commit_at >= timing.stall
-        excuse = "" if total else "connected clients can still commit"
-        yield Symptom(CONNECTIONS, f"{primary} refuses new connections{why}", record.client_commit_at, total, excuse)
+        yield _refusing(record, sample, timing)
+    elif sample and (error := sample.client_error):
+        excuse = "another server would refuse them too"
+        yield Symptom(CONNECTIONS, f"{primary} refuses clients: {error.cause}", now, False, excuse, error.statement)
     disk = record.disks.get(primary)
     if disk and (faster := [name for name, other in record.disks.items() if disk.crawls_beside(other)]):
         cause = (
@@ -176,6 +181,17 @@ def find(
             f" and that of {faster[0]} {record.disks[faster[0]].typical * 1000:.1f} ms"
         )
         yield Symptom(CRAWL, cause, now - evidence.CRAWL_SECONDS, total=False)
+
+
+def _refusing(record: Record, sample: Sample, timing: Timing) -> Symptom:
+    cause, fix, error = f"{sample.name} refuses new connections", "", sample.client_error
+    if sample.activity and sample.activity.full:
+        cause += ": max_connections is reached"
+    elif error and error.of_server:
+        cause, fix = f"{sample.name} refuses clients: {error.cause}", error.statement
+    total = record.refused_at - record.client_commit_at >= timing.stall
+    excuse = "" if total else "connected clients can still commit"
+    return Symptom(CONNECTIONS, cause, record.client_commit_at, total, excuse, fix)
 
 
 def _no_commit(record: Record, watched: ClusterState, primary: str) -> Symptom:
@@ -186,6 +202,8 @@ def _no_commit(record: Record, watched: ClusterState, primary: str) -> Symptom:
         return Symptom(COMMIT, cause, since, excuse=progress)
     if sample.is_demoted:
         return Symptom(COMMIT, f"{primary} was made a replica, but no other server was promoted", since)
+    if is_closed_by_restart(sample, watched):
+        return Symptom(COMMIT, f"{primary} was restarted, and is still read-only", since)
     activity = sample.activity if sample.activity and now - sample.activity.at < ACTIVITY_VALID else None
     if lock := evidence.deliberate_lock(activity, sample.waits):
         fix = f"KILL {activity.lock.id}" if activity and activity.lock else ""

@@ -80,9 +80,14 @@ def assess(
         return Stall(proxies=proxies)
     unfit = _unfit_replicas(watched, primary)
     fresh = Stall(term.term, now, Record(now), unfit=unfit, proxies=proxies)
-    last = watched.marks[primary].sample
-    is_closed = last is not None and (not last.writable or last.offline) and not last.is_demoted
-    if before.record is None or before.term != term.term or is_closed or watched.damage.findings:
+    is_closed = _is_closed_on_purpose(watched.marks[primary].sample, watched)
+    if (
+        before.record is None
+        or before.term != term.term
+        or is_closed
+        or _has_restarted(before.record, watched, primary)
+        or watched.damage.findings
+    ):
         return dataclasses.replace(fresh, nearly_due_at=before.nearly_due_at) if before.term == term.term else fresh
     record = stall_symptoms.update(before.record, watched, primary, config.timing)
     stall = dataclasses.replace(before, at=now, record=record, symptom=None, hold="", moves=())
@@ -95,12 +100,24 @@ def assess(
     return _weigh(stall, record, symptoms, watched, found, config) if symptoms else stall
 
 
+def _is_closed_on_purpose(primary: Optional[Sample], watched: ClusterState) -> bool:
+    if primary is None or (primary.writable and not primary.offline):
+        return False
+    return not primary.is_demoted and not stall_symptoms.is_closed_by_restart(primary, watched)
+
+
 def _is_lost(watched: ClusterState, found: Verdict) -> bool:
     """Return whether nothing shows that the primary is alive. That is a matter for failure detection."""
     answer = watched.marks[found.primary].answer
     silent = isinstance(answer, PollFailure) and not answer.alive
     replicas = [m.sample for m in verdict.reachable_semi_sync_replicas(watched).values() if m.sample]
     return found.verdict in DEATHS or (silent and not any(s.attached_to(found.primary_uuid) for s in replicas))
+
+
+def _has_restarted(record: Record, watched: ClusterState, primary: str) -> bool:
+    """Return whether the primary has just come back read-only. It gets a whole ``max_write_stall`` to be reopened."""
+    sample = watched.marks[primary].sample
+    return bool(record.sample and record.sample.writable and sample and not sample.writable and not sample.is_demoted)
 
 
 def _weigh(

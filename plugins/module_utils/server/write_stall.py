@@ -48,7 +48,8 @@ class Activity:
     * ``binlog_bytes``, ``data_writes``: written so far to the binlog, and to InnoDB's data and sort files.
     * ``full``: it has no free client connection.
     * ``lock``: a session that holds or awaits the global read lock or, unless ``global_lock``, a lock on our tables.
-    * ``aborted_logins``: the sessions that it has closed so far because ``init_connect`` failed.
+    * ``errors``: the counters of ``client_errors.py``, on a writable server. ``started``: in epoch seconds by its own
+      clock, on a read-only one.
     * ``writers``: by an identifier of the statement.
     """
 
@@ -61,7 +62,8 @@ class Activity:
     lock: Optional[Holder] = None
     global_lock: bool = True
     writers: Mapping[str, Writer] = dataclasses.field(default_factory=dict)
-    aborted_logins: int = 0
+    errors: Mapping[int, int] = dataclasses.field(default_factory=dict)
+    started: float = 0.0
 
 
 def deliberate_lock(activity: Optional[Activity], heartbeat_state: str) -> str:

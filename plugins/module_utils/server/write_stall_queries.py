@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 from typing import Any, Optional
 
-from ..mysql_errors import ER
+from . import client_errors
 from .applier_progress import Holder
 from .schema import SCHEMA
 from .session import Session, StatementFailed
@@ -44,6 +44,9 @@ _WRITERS = f"""SELECT JSON_ARRAYAGG(JSON_ARRAY(CONCAT(w.thread, ':', w.event), w
 _COUNTERS = f"""'logs', (SELECT JSON_ARRAY(SUM(COUNT_MISC), SUM(SUM_TIMER_WRITE / 1e12 + SUM_TIMER_MISC / 1e12),
             SUM(IF({_BINLOG}, SUM_NUMBER_OF_BYTES_WRITE, 0)))
         FROM {_FILES} WHERE {_BINLOG} OR EVENT_NAME = 'wait/io/file/innodb/innodb_log_file'),
+    'errors', IF(@@read_only, NULL, ({client_errors.COUNTERS})),
+    'started', IF(@@read_only, (SELECT UNIX_TIMESTAMP() - VARIABLE_VALUE FROM performance_schema.global_status
+        WHERE VARIABLE_NAME = 'Uptime'), NULL),
     'full', (SELECT VARIABLE_VALUE + 0 >= @@GLOBAL.max_connections FROM performance_schema.global_status
         WHERE VARIABLE_NAME = 'Threads_connected')"""
 
@@ -51,8 +54,6 @@ COUNTERS = f"JSON_OBJECT({_COUNTERS})"
 """SQL expression for ``parse_activity`` that omits the sessions. It is cheap enough to run every few seconds."""
 
 ACTIVITY = f"""JSON_OBJECT({_COUNTERS}, 'lock', ({_LOCK}), 'writers', ({_WRITERS}),
-    'aborted_logins', (SELECT SUM_ERROR_RAISED FROM performance_schema.events_errors_summary_global_by_error
-        WHERE ERROR_NUMBER = {ER.NEW_ABORTING_CONNECTION}),
     'data_writes', (SELECT SUM(COUNT_WRITE) FROM {_FILES}
         WHERE EVENT_NAME IN ('wait/io/file/innodb/innodb_data_file', 'wait/io/file/innodb/innodb_temp_file')))"""
 """SQL expression for ``parse_activity``, for a primary."""
@@ -92,7 +93,8 @@ def _activity(found: Any, at: float) -> Activity:
         _holder(*lock[:3]) if lock else None,
         not lock or lock[3] != "TABLE",
         writers,
-        int(found.get("aborted_logins") or 0),
+        {int(number): int(count) for number, count in dict(found.get("errors") or {}).items()},
+        float(found.get("started") or 0.0),
     )
 
 

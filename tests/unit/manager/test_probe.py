@@ -127,5 +127,5 @@ def test_incomplete_details_leave_the_last_ones(incomplete: bytes | None) -> Non
 
 
 def test_logins_that_init_connect_aborts_count_as_refused_connections() -> None:
-    reader, details = probe.Reader("db1"), b'{"logs": [5, 0.1, 900], "full": 0, "aborted_logins": %d}'
+    reader, details = probe.Reader("db1"), b'{"logs": [5, 0.1, 900], "full": 0, "errors": {"1184": %d}}'
     assert [reader.read([*row(1), details % n, b"[]"], 1.0, 1.0).refused for n in (7, 7, 10)] == [0, 0, 3]
