@@ -2,9 +2,9 @@
 """The durable history of recoveries and operator actions, written before anything depends on it.
 
 It is one append-only file of JSON lines, each fsynced before the call returns: the start, updates and end of
-recoveries, and acknowledgements, pauses and resumes. A line truncated by a crash is ignored. A manager that cannot
-write its history does not act: ``unwritable`` gives the cause until a write succeeds again. A disk that hangs
-only delays the records (``state_disk.py``).
+recoveries, and acknowledgements, pauses and resumes. A line truncated by a crash is ignored. While the history cannot
+be written, ``unwritable`` gives the cause, and an operator's requests fail, except for a failover. Failovers and repairs
+are kept in memory, and written later. A disk that hangs only delays the records (``state_disk.py``).
 """
 
 from __future__ import annotations
@@ -161,13 +161,20 @@ class History:
         """Return whether records are waiting for the disk."""
         return self._disk.hangs
 
+    def problems(self) -> list[str]:
+        if self.hangs:
+            return [f"the disk of {self.path} hangs"]
+        return [f"the history cannot be written: {self.unwritable}"] if self.unwritable else []
+
     def writable(self) -> bool:
-        """Return whether the last write succeeded. After a failure, retry with a test write periodically."""
+        """Return whether the last write succeeded. After a failure, periodically try to catch up."""
         with self._lock:
             if self.unwritable and abs(time.monotonic() - self._probed_at) >= PROBE_EVERY:
                 self._probed_at = time.monotonic()
                 try:
                     self._append({"what": "probe", "at": self._clock()})
+                    for recovery in sorted(self._unwritten & self._entries.keys()):
+                        self.change(recovery)
                 except HaError:
                     return False
             return not self.unwritable
@@ -186,15 +193,12 @@ class History:
             self._unwritten.discard(recovery)
 
     def note(self, recovery: str, **values: Any) -> None:
-        """Like ``change``, but ignore a write failure, because the recorded action has already happened.
-
-        ``unwritable`` reports the failure and prevents the next recovery from starting.
-        """
+        """Like ``change``, but ignore a write failure, because the recorded action has already happened."""
         with contextlib.suppress(HaError):
             self.change(recovery, **values)
 
     def remember(self, recovery: str, **values: Any) -> None:
-        """Like ``note``, but keep the values in memory after a write failure: a full disk must not hide an alert."""
+        """Like ``note``, but keep the values in memory after a write failure, until they can be written."""
         with self._lock:
             try:
                 self.change(recovery, **values)
@@ -343,5 +347,5 @@ def _unwritable(path: str, error: OSError) -> HaError:
         "history_unwritable",
         f"cannot write the history: {path}: {error.strerror}",
         evidence={"path": path, "errno": error.errno},
-        next_step="Free disk space or fix the permissions. The manager does not act until it can write its history.",
+        next_step="Free disk space or fix the permissions.",
     )

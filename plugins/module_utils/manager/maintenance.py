@@ -20,7 +20,7 @@ from ..replication.situation import DesiredState
 from ..replication.steps import WaitVerified
 from ..topology import witnesses
 from .config import ClusterConfig
-from .history import History
+from .history import MANAGER, History
 from .policy import DONE, FAILED, MAINTENANCE, REFUSED, RUNNING
 from .recover import Cause, entry, failure
 
@@ -124,7 +124,12 @@ class Maintenance:
             "survives": [],
             "notes": [],
         }
-        self._history.begin(begun)
+        try:
+            self._history.begin(begun)
+        except HaError:
+            if asked.by != MANAGER:
+                raise
+            self._history.remember(begun["id"], **begun)
         try:
             report = self._do(self._config, asked.request)
         except HaError as error:
@@ -145,5 +150,5 @@ class Maintenance:
 
     def _end(self, begun: Mapping[str, Any], values: Mapping[str, Any]) -> Mapping[str, Any]:
         ended = {**values, "ended_at": self._wall()}
-        self._history.note(begun["id"], **ended)
+        self._history.remember(begun["id"], **ended)
         return {**begun, **ended}

@@ -137,7 +137,7 @@ class Pause:
 
 @dataclasses.dataclass(frozen=True)
 class Situation:
-    """The policy's other inputs. ``attempts``: oldest first. ``unwritable``: why history writes fail, or empty.
+    """The policy's other inputs. ``attempts``: oldest first.
 
     ``busy``: the limit of concurrent recoveries is reached. ``term``: the current term. ``healthy_at``: when the
     primary was last seen committing, in epoch seconds. ``returned_at``, ``booting_since``: see ``restarts.Restarts``.
@@ -148,7 +148,6 @@ class Situation:
     pause: Optional[Pause] = None
     running: bool = False
     busy: bool = False
-    unwritable: str = ""
     term: int = 0
     healthy_at: float = 0.0
     returned_at: float = 0.0
@@ -233,8 +232,6 @@ def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> 
 def global_holds(rules: Rules, situation: Situation, now: float) -> list[str]:
     """Return the reasons that block every automatic action."""
     found = []
-    if situation.unwritable:
-        found.append(f"no action is taken because the history cannot be written: {situation.unwritable}")
     if not rules.automatic:
         found.append("automatic failover is off for this cluster")
     pause = situation.pause

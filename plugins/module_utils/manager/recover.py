@@ -261,9 +261,10 @@ class Recovery:
         try:
             self._history.begin(begun)
         except HaError as error:
-            # Never start a recovery that cannot be recorded.
-            self._entry.update(failure(error, FAILED), ended_at=self._wall())
-            raise
+            if begun["trigger"] == SWITCHOVER:
+                self._entry.update(failure(error, FAILED), ended_at=self._wall())
+                raise
+            self._history.remember(begun["id"], **begun)
         try:
             self._before()
             report = self._try_in_turn(requests, silent)
@@ -283,13 +284,13 @@ class Recovery:
                 raise
             reasons = [*self._entry["reasons"], f"a switchover was not possible: {error.message}"]
         self._entry.update(run_id=new_run_id(), reasons=reasons)
-        self._history.note(self._entry["id"], run_id=self._entry["run_id"], reasons=reasons)
+        self._history.remember(self._entry["id"], run_id=self._entry["run_id"], reasons=reasons)
         return self._try_in_turn(requests[1:], silent)
 
     def _end(self, **values: Any) -> None:
         values["ended_at"] = self._wall()
         self._entry.update(values)
-        self._history.note(self._entry["id"], **values, hooks=self._entry["hooks"])
+        self._history.remember(self._entry["id"], **values, hooks=self._entry["hooks"])
 
     def run_after_hooks(self, ends_within: Callable[[float], bool] = lambda _seconds: True) -> None:
         """Run the after hooks, unless another run did the recovery.

@@ -57,7 +57,7 @@ def _queue_of(_directory: str) -> DiskQueue:
 
 
 class QueuedJournal(Journal):
-    """A journal on a disk that may hang.
+    """A journal on a disk that may hang or be full.
 
     An ``urgent`` run, a failover, then continues: a manager can complete one without its journal. A switchover cannot
     be undone without it, and fails with ``journal_unwritable``.
@@ -67,6 +67,17 @@ class QueuedJournal(Journal):
         super().__init__(directory, cluster, run_id)
         self._journal = Journal(directory, cluster, run_id)
         self._disk, self._urgent, self._begun = _queue_of(self.directory), urgent, False
+        self._failed = False
+
+    def _unless_failed(self, operation: Callable[[], Result]) -> Optional[Result]:
+        """End an urgent run's journal at its first failed write, so that it has no gap."""
+        try:
+            return None if self._failed else operation()
+        except HaError as error:
+            if not self._urgent or error.code != "journal_unwritable":
+                raise
+            self._failed = True
+            return None
 
     def _run(self, operation: Callable[[], Result], within: float = WRITE_SECONDS) -> Optional[Result]:
         try:
@@ -77,8 +88,11 @@ class QueuedJournal(Journal):
             self.release()
             raise unwritable(self.path, OSError(errno.ETIMEDOUT, "the disk does not respond")) from error
 
+    def _change(self, operation: Callable[[], None], within: float = WRITE_SECONDS) -> None:
+        self._run(lambda: self._unless_failed(operation), within)
+
     def acquire(self, wait: float = 0.0) -> None:
-        self._run(lambda: self._journal.acquire(wait), WRITE_SECONDS + wait)
+        self._change(lambda: self._journal.acquire(wait), WRITE_SECONDS + wait)
 
     def unfinished(self) -> Optional[InterruptedRun]:
         return self._run(self._journal.unfinished, SLOW_SECONDS)
@@ -87,11 +101,11 @@ class QueuedJournal(Journal):
         return self._run(lambda: self._journal.of_previous_run(what), SLOW_SECONDS)
 
     def write(self, what: str, **values: Any) -> None:
-        self._run(lambda: self._journal.write(what, **values))
+        self._change(lambda: self._journal.write(what, **values))
         self._begun = True
 
     def close_other(self, unfinished: InterruptedRun, how: str) -> None:
-        self._run(lambda: self._journal.close_other(unfinished, how))
+        self._change(lambda: self._journal.close_other(unfinished, how))
 
     @property
     def begun(self) -> bool:

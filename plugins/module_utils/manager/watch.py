@@ -308,6 +308,8 @@ class Manager:
         self._tick_late, self._tick_took = lateness, took
         tick = Tick(ended.asked_at, ended.ended_at, ended.answers, late=lateness > timing.late)
         self._backups.tick(config)
+        if self._history.unwritable:
+            self._history.writable()
         watched = verdict.record_tick(cluster.view.watched, tick)
         if watched.term is not None and watched.term is not cluster.view.watched.term:
             # A restore is an operator's answer to whatever happened on the earlier timelines.
@@ -396,13 +398,11 @@ class Manager:
 
     def _situation(self, cluster: _Cluster, watched: ClusterState) -> Situation:
         name = cluster.config.name
-        writable = self._history.writable()
         return Situation(
             attempts=self._history.attempts(name),
             pause=self._history.pause_of(name),
             running=self._is_claimed(name),
             busy=len(self._running) >= self._config.recoveries_at_once,
-            unwritable="" if writable else self._history.unwritable,
             term=watched.term.term if watched.term else 0,
             healthy_at=cluster.good_at or 0.0,
             returned_at=cluster.restarts.returned_at,
@@ -672,8 +672,8 @@ class Manager:
             # A bug: log it, record it if possible, and keep monitoring the other clusters.
             self._log(ERROR, f"{name}: the recovery failed with {type(error).__name__}: {error}")
             for entry in self._history.entries(name, 1):
-                if entry["outcome"] == policy.RUNNING and self._history.writable():
-                    self._history.change(
+                if entry["outcome"] == policy.RUNNING:
+                    self._history.remember(
                         entry["id"],
                         outcome=policy.FAILED,
                         ended_at=self._wall(),
@@ -753,7 +753,7 @@ class Manager:
             survey=self._surveys.of(name),
             backups=known.as_json() if known is not None else None,
             withdrawals=self._history.open_withdrawals(name),
-            risks=[f"the disk of {self._history.path} hangs"] if self._history.hangs else [],
+            risks=self._history.problems(),
         )
 
     def throttle(self, cluster: str) -> Mapping[str, Any]:

@@ -123,9 +123,8 @@ def test_all_hold_reasons_are_reported_together() -> None:
         verdict.REPLICATION_CUT,
         Rules(automatic=False, act_on_cut=False, maintenance=(Window("m", 0, 2 * NOW),)),
         pause=Pause("a", "b", 0),
-        unwritable="full",
     )
-    assert len(found.reasons) == 5
+    assert len(found.reasons) == 4
 
 
 def test_expired_pause_or_window_does_not_hold() -> None:
@@ -266,19 +265,16 @@ OUTCOMES = st.builds(
 )
 
 
-@given(st.lists(OUTCOMES, max_size=6), st.sampled_from(verdict.VERDICTS), st.booleans(), st.booleans())
-def test_no_action_without_verdict_or_while_paused_or_history_unwritable(
-    attempts: list[Attempt], what: str, paused: bool, unwritable: bool
-) -> None:
+@given(st.lists(OUTCOMES, max_size=6), st.sampled_from(verdict.VERDICTS), st.booleans())
+def test_no_action_without_verdict_or_while_paused(attempts: list[Attempt], what: str, paused: bool) -> None:
     found = decide_for(
         what,
         attempts=attempts,
         pause=Pause("ann", "x", NOW) if paused else None,
-        unwritable="full" if unwritable else "",
     )
     if isinstance(found, Act):
         assert what in (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ALIVE_BUT_BLOCKED)
-        assert not paused and not unwritable
+        assert not paused
         last = [a for a in attempts if a.trigger == AUTOMATIC and a.outcome in (PROMOTED, FAILED)][-1:]
         assert all(a.zero_loss == "proven" or a.acknowledged for a in last if a.outcome == PROMOTED)
 

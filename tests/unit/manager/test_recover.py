@@ -131,7 +131,7 @@ def test_failover_completed_by_another_manager_is_no_refusal_and_runs_no_hooks(
     assert output == ["after"]
 
 
-def test_failover_is_not_started_if_history_is_unwritable(
+def test_switchover_is_not_started_if_history_is_unwritable(
     cluster: ClusterConfig, history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(*_arguments: Any) -> None:
@@ -139,8 +139,9 @@ def test_failover_is_not_started_if_history_is_unwritable(
 
     monkeypatch.setattr(history, "begin", full)
     do = Procedure()
-    entry = Recovery(cluster, history, "/journal", do=do).automatic(CAUSE)
-    assert do.asked == [] and entry["outcome"] == "failed" and entry["codes"] == ["history_unwritable"]
+    with pytest.raises(HaError, match="full"):
+        Recovery(cluster, history, "/journal", do=do).switchover("auto", "ann", CAUSE)
+    assert do.asked == []
 
 
 def test_switchover_records_requester_and_raises_refusal(cluster: ClusterConfig, history: History) -> None:

@@ -58,3 +58,20 @@ def test_switchover_takes_no_step_without_its_journal(tmp_path, thawed, monkeypa
     monkeypatch.setattr(state_disk, "SLOW_SECONDS", 0.05)
     with pytest.raises(HaError, match="the disk does not respond"):
         journal.write("begin")
+
+
+def test_only_a_failover_continues_on_a_full_disk_and_its_journal_has_no_gap(tmp_path, monkeypatch):
+    def full(_handle):
+        raise OSError(28, "No space left on device")
+
+    urgent, planned = (state_disk.QueuedJournal(str(tmp_path), str(each), "1", urgent=each) for each in (True, False))
+    for journal in (urgent, planned):
+        journal.acquire()
+        journal.write("begin")
+    with monkeypatch.context() as disk:
+        disk.setattr(os, "fdatasync", full)
+        urgent.write("freeze")
+        with pytest.raises(HaError, match="No space"):
+            planned.write("freeze")
+    urgent.write("promote")
+    assert "promote" not in [record["what"] for record in read_records(urgent.path)]

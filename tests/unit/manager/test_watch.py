@@ -358,16 +358,20 @@ def test_dry_run_is_recorded_once(tmp_path: Path) -> None:
         site.end()
 
 
-def test_no_failover_while_history_is_unwritable(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failover_on_a_full_disk_is_recorded_afterwards(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     site.start()
     site.wait_until_healthy()
-    site.history.unwritable = "no space"
-    monkeypatch.setattr(site.history, "writable", lambda: False)
-    site.kill()
-    site.until(lambda: site.status()["action"] == "held", "held")
-    assert "no space" in site.status()["held_by"][0]
-    time.sleep(0.7)
-    assert site.failover.calls == []
+
+    def full(_text: str) -> None:
+        raise OSError(28, "no space")
+
+    monkeypatch.setattr(f"{History.__module__}.PROBE_EVERY", 0.0)
+    with monkeypatch.context() as disk:
+        disk.setattr(site.history._file, "append", full)
+        site.kill()
+        site.until(lambda: [each["outcome"] for each in site.history.entries()] == ["promoted"], "promoted")
+        assert "no space" in site.status()["failover"]["risks"][-1]
+    site.until(lambda: '"outcome": "promoted"' in Path(site.history.path).read_text(), "recorded")
 
 
 def test_interrupted_recovery_is_resumed_at_next_start(site: Site) -> None:
