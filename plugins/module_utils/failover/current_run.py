@@ -23,6 +23,8 @@ from .plan import EMERGENCY, Elected, NextTerm, Request, Start
 from .report import Refused, Report
 from .wait_applied import ApplierWait
 
+_FINAL_POLLS = 3
+
 CATCH_UP = "catch_up"
 """The journal record of a replica that is re-pointed to another replica."""
 
@@ -283,7 +285,11 @@ class Run:
         with self.phase("verify"):
             self.report.events, failures = self.effects.enable_events(new_primary)
             self.report.notes += failures
-            observation = self.effects.observe()
+            # The clients that have waited can keep the new primary from answering in time.
+            for _attempt in range(_FINAL_POLLS):
+                observation = self.effects.observe()
+                if new_primary in observation.states:
+                    break
             after = diagnose(observation, acknowledgement=row.acknowledgement)
             self.report.topology_after = {name: s.verdict for name, s in after.servers.items()}
             if after.primary != new_primary or after.servers[new_primary].verdict != verdicts.PRIMARY:

@@ -393,7 +393,7 @@ def _switchover_problems(
             )
         ]
     if len(set(reachable.values())) < required:
-        reasons.append(_too_few_replicas(term, reachable, required))
+        reasons.append(_too_few_replicas(term, reachable, required, PLANNED))
     return reasons
 
 
@@ -528,7 +528,7 @@ def _emergency_problems(
             )
         )
     if len(set(reachable.values())) < required and not request.accept_data_loss:
-        reasons.append(_too_few_replicas(term, reachable, required))
+        reasons.append(_too_few_replicas(term, reachable, required, EMERGENCY))
     if request.stay_in_city and reachable and not any(in_primary_city(term, uuid) for uuid in reachable.values()):
         reasons.append(other_city_needs_approval(term, sorted(reachable)))
     if request.primary in reachable and observation.states[request.primary].witness:
@@ -545,15 +545,19 @@ def _emergency_problems(
     return reasons
 
 
-def _too_few_replicas(term: TermRow, reachable: Mapping[str, str], required: int) -> Reason:
+def _too_few_replicas(term: TermRow, reachable: Mapping[str, str], required: int, mode: str) -> Reason:
+    otherwise = (
+        "accept possible data loss by setting accept_data_loss (mysql_ha_accept_data_loss in a playbook) to your name"
+    )
+    if mode == PLANNED:
+        otherwise = "take it out of service first: mysql-ha member CLUSTER MEMBER take_out"
     absent = [m.name for m in term.acknowledgers if m.server_uuid not in reachable.values()]
     return make_reason(
         "too_few_acknowledgers",
         f"{len(set(reachable.values()))} of {term.n} registered semi-sync replicas are reachable; with k={term.k},"
         f" {required} must be stopped and locked so that no acknowledged transaction is lost, the old primary cannot"
         " acknowledge any more commits, and no second run can promote another server",
-        f"Bring back {' or '.join(absent)}, or accept possible data loss by setting accept_data_loss"
-        " (mysql_ha_accept_data_loss in a playbook) to your name.",
+        f"Bring back {' or '.join(absent)}, or {otherwise}.",
         n=term.n,
         k=term.k,
         required=required,
