@@ -21,6 +21,7 @@ class Config:
     :param max_write_stall: seconds for which clients may be unable to commit before the primary moves; 0 is off.
     :param cooldown: seconds after such a move in which there is no other.
     :param router_user: the Routers' account; empty if they are not watched.
+    :param manager_user: the account whose notices pass on an operator's requests.
     """
 
     cluster: Cluster
@@ -33,3 +34,4 @@ class Config:
     max_write_stall: float = DEFAULT_WRITE_STALL
     cooldown: float = DEFAULT_COOLDOWN
     router_user: str = ""
+    manager_user: str = ""

@@ -74,6 +74,8 @@ class StallWatch:
         config = self._config
         if (left := self._cooldown_until - time.monotonic()) > 0:
             others = [each.name for each in self._others.members]
+            if config.name in self._read_notice(others, notices.ACKNOWLEDGED):
+                left = self._cooldown_until = 0.0
             notices.post(self._others, others, notices.COOLDOWN, config.name, left, within=_EVERY)
         if own is None or not own.primary or own.mode != SINGLE_PRIMARY:
             self._forget()
@@ -98,8 +100,11 @@ class StallWatch:
         )
         return {name: each for name, each in answers.items() if isinstance(each, Vitals)}
 
+    def _read_notice(self, on: Sequence[str], notice: str) -> set[str]:
+        return notices.read(self._all, on, notice, within=_WITHIN, manager=self._config.manager_user)
+
     def _steps_down_on_request(self, own: Node, on: Sequence[str]) -> bool:
-        asked = own.name in notices.read(self._all, on, notices.STEP_DOWN, within=_WITHIN)
+        asked = own.name in self._read_notice(on, notices.STEP_DOWN)
         if asked:
             self._leave(own, "an operator has asked for a failover")
         return asked
@@ -107,7 +112,9 @@ class StallWatch:
     def _why_not_move(self, seen: Snapshot) -> str:
         if not self._config.max_write_stall:
             return "mysql_ha_max_write_stall is off"
-        moved = notices.read(self._all, list(seen.nodes), notices.COOLDOWN, within=_WITHIN)
+        if holds := self._read_notice(list(seen.nodes), notices.HOLD):
+            return f"the manager holds it ({min(holds)})"
+        moved = self._read_notice(list(seen.nodes), notices.COOLDOWN)
         if time.monotonic() < self._cooldown_until:
             moved.add(self._config.name)
         return f"the cooldown after the move from {', '.join(sorted(moved))} has not ended" if moved else ""

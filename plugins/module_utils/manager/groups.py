@@ -1,25 +1,28 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Monitors InnoDB Clusters, one thread each. They elect their own primary, so this records and never acts."""
+"""Monitors InnoDB Clusters, one thread each. They elect their own primary, so this only records and passes on requests."""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import threading
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..flow_control.backlog import position
-from ..group import health, read, status
+from ..group import health, notices, read, status
 from ..group.state import ONLINE, RECOVERING, UNREACHABLE, Snapshot
 from ..server import host_report, service_versions
 from ..server.deadline import Deadline
+from ..server.pool import Pool
 from ..server.state import FAILED, NoAnswer
-from . import elections, failover_time, readiness, verdict
+from . import elections, failover_time, group_requests, readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig
 from .failover_time import Estimate
 from .history import KEEP, History
+from .policy import Pause
 from .recover import Cause, Recovery
 from .status import layout_options
 
@@ -150,6 +153,8 @@ class _Monitor:
         if last.get("election"):
             self._primary = elections.Primary(last["new_primary"], last["new_primary_uuid"])
         self._restarts: set[str] = set()
+        self._posted: Mapping[str, str] = {}
+        self._requested: tuple[str, ...] = ()
         self.entry: Entry = {}
         self.end = threading.Event()
         self._log = log
@@ -171,6 +176,8 @@ class _Monitor:
                     return
                 self._record_election(snapshot)
                 self._record_unproven_restarts(snapshot)
+                pause = self._history.pause_of(config.name)
+                self._post_notices(pool, snapshot, pause)
                 if versions_due.over and not snapshot.silent:
                     versions = service_versions.warnings(pool, snapshot.nodes, within=TIMEOUT)
                     versions_due.restart()
@@ -179,6 +186,7 @@ class _Monitor:
                 estimate = next_estimate(estimate, snapshot, config.max_failover_lag, time.time())
                 self.entry = {
                     **entry(config, snapshot, self.entry, time.time(), estimate, versions),
+                    "paused": dataclasses.asdict(pause) if pause else None,
                     "last_recovery": self._history.last(config.name),
                     "backups": known.as_json() if known is not None else None,
                 }
@@ -186,6 +194,32 @@ class _Monitor:
                 if state != last:
                     self._log(last := state)
                 self.end.wait(POLL_INTERVAL)
+
+    def _post_notices(self, pool: Pool, snapshot: Snapshot, pause: Optional[Pause]) -> None:
+        last = self._history.last(self.config.name) or {}
+        standing = group_requests.standing_notices(self.config.rules, pause, last, time.time())
+        for notice, text in {**self._posted, **standing}.items():
+            seconds = group_requests.NOTICE_SECONDS if notice in standing else 0.0
+            notices.post(pool, list(snapshot.nodes), notice, text, seconds, within=TIMEOUT)
+        self._posted = standing
+
+    def failover(self, to: str, by: str) -> Entry:
+        """Have the primary step down, and return the history entry of the election."""
+        name, primary = self.config.name, self.entry.get("primary") or self._primary.name
+        known = (self._history.last(name) or {}).get("id")
+
+        def election() -> Entry:
+            last = self._history.last(name)
+            return last if last and last["id"] != known else {}
+
+        with group_requests.step_down_requested(self.config, primary, to, within=TIMEOUT):
+            self._log(f"{name}: failover, requested by {by}")
+            self._requested = (f"requested by {by}",)
+            found = Deadline(group_requests.NOTICE_SECONDS).wait_until(election, POLL_INTERVAL / 5)
+            self._requested = ()
+        if not found:
+            raise group_requests.not_replaced(primary)
+        return found
 
     def _record_election(self, snapshot: Snapshot) -> None:
         self._primary, election = elections.follow(self._primary, status.judge(snapshot), snapshot)
@@ -195,6 +229,7 @@ class _Monitor:
         cause = Cause(old.verdict or verdict.HEALTHY, old.reasons, old.name, old.uuid)
         if not election.planned and not old.verdict:
             cause = Cause(verdict.UNKNOWN, (), old.name, old.uuid)
+        cause = dataclasses.replace(cause, reasons=(*self._requested, *cause.reasons))
         self._record(cause, planned=election.planned, outage=election.outage)
 
     def _record_unproven_restarts(self, snapshot: Snapshot) -> None:
@@ -234,6 +269,9 @@ class Groups:
             each.name: unchanged.get(each.name) or _Monitor(each, self._history, self._submit_hooks, self._log)
             for each in configs
         }
+
+    def failover(self, cluster: str, to: str, by: str) -> Entry:
+        return self._watches[cluster].failover(to, by)
 
     def status(self) -> dict[str, Entry]:
         not_yet = {"verdict": verdict.UNKNOWN, "reasons": ["not polled yet"], "members": {}, "group": {}}

@@ -703,7 +703,7 @@ class Manager:
                 "group_elects_itself",
                 f"{name} is an InnoDB Cluster: it elects its own primary, and the manager only monitors it",
                 next_step="To move the primary, run the playbook lossless.mysql_ha.switchover. If it does not commit,"
-                " run the playbook lossless.mysql_ha.failover with -e mysql_ha_replace_primary=NAME.",
+                " run mysql-ha failover.",
             )
         if found is None:
             raise HaError(
@@ -766,14 +766,20 @@ class Manager:
             self._cluster(cluster)
         return self._history.entries(cluster, limit)
 
+    def _names(self, cluster: str) -> list[str]:
+        """Return the named cluster of either topology, or all clusters if the name is empty."""
+        if cluster:
+            return [(self._config.cluster(cluster) or self._cluster(cluster).config).name]
+        return sorted(each.name for each in self._config.clusters)
+
     def pause(self, cluster: str, by: str, reason: str, until: Optional[float]) -> Mapping[str, Any]:
-        names = [self._cluster(cluster).config.name] if cluster else sorted(self._clusters)
+        names = self._names(cluster)
         self._history.pause(names, by, reason, until)
         self._log(WARNING, f"{', '.join(names)}: paused by {by}: {reason}")
         return {"clusters": names, "by": by, "reason": reason, "until": until}
 
     def resume(self, cluster: str, by: str) -> Mapping[str, Any]:
-        names = [self._cluster(cluster).config.name] if cluster else sorted(self._clusters)
+        names = self._names(cluster)
         self._history.resume(cluster, by)
         self._log(INFO, f"{', '.join(names)}: resumed by {by}")
         return {"clusters": names, "by": by}
@@ -788,6 +794,8 @@ class Manager:
             return recovery.switchover(to, by, cause)
 
     def failover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+        if cluster in self._groups.status():
+            return self._groups.failover(cluster, to, by)
         with self._requested(cluster, f"failover to {to}, requested by {by}", urgent=True) as (recovery, cause):
             return recovery.failover(to, by, cause)
 

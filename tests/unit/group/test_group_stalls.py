@@ -80,6 +80,7 @@ def test_primary_stays_if_a_move_is_off_or_would_not_help(watch):
     hung = [node(n, view=ALL, report=HUNG) for n in (2, 3)]
     assert not watch(lambda _name, now: Vitals(Activity(now), commits=now))
     assert not watch(idle, max_write_stall=0)
+    assert not watch(idle, posted={notices.HOLD: {"paused by ann: storage work"}})
     assert not watch(idle, posted={notices.COOLDOWN: {"db3"}})
     assert not watch(idle, others=hung) and watch(idle, others=[WHOLE[1], hung[1]])
     assert not watch(idle, others=[WHOLE[1], hung[1]], own=node(1, view=ALL, variables={"consistency": "AFTER"}))
@@ -96,6 +97,13 @@ def test_full_primary_moves_only_if_no_client_commits_and_another_has_room(watch
 
     assert full({"db1", "db2"}, 0) == ("db3", 10)
     assert not full({"db1"}, 1) and not full({"db1", "db2", "db3"}, 0)
+
+
+def test_errors_of_the_server_move_it_and_those_of_an_account_do_not(watch):
+    def raising(number):
+        return watch(lambda _name, now: Vitals(Activity(now, errors={number: now})), commits=True)
+
+    assert raising(1184) == raising(1461) == ("db2", 11) and not raising(1226)
 
 
 def test_primary_moves_only_if_all_routers_are_cut_off_and_reach_one_member(watch):

@@ -219,8 +219,8 @@ def _assess_group(name: str, cluster: Fields, now: float) -> Assessment:
     why += lag_status.reasons(cluster, now)
     doing = "backups need attention" if backups else "election not acknowledged" if well and election else ""
     return Assessment(
-        NOTICE if well and why else level,
-        state,
+        NOTICE if well and why else QUIET if well and cluster.get("paused") else level,
+        f"{state}, paused" if cluster.get("paused") else state,
         doing or lag_status.headline(cluster, now),
         tuple(why),
         backups.next_step if backups else str(mapping(cluster["group"]).get("next_step") or ""),
