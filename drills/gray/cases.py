@@ -25,6 +25,7 @@ UNDELAYED = 4.0
 """The longest pause in seconds where nothing may wait for a timeout."""
 _HUNG = "disk_hung"
 _PATIENT_CLIENTS = 2
+_ACCOUNT_LIMIT = 15
 _MANAGER_STATE = "/var/lib/lossless-mysql-ha-manager"
 
 
@@ -157,6 +158,36 @@ def connections_full(stage: Stage) -> None:
     stage.expect_move()
 
 
+def logins_fail(stage: Stage) -> None:
+    """The primary's init_connect fails for an application that connects for each request."""
+    stage.write(connections=0)
+    _set_on_primary(stage, "init_connect", "'CALL missing.routine()'")
+    stage.expect_move()
+    stage.expect_cause("init_connect")
+
+
+def account_at_limit(stage: Stage) -> None:
+    """Idle sessions keep the application's account at max_user_connections, which is a deliberate limit."""
+    stage.write(connections=0)
+    for _session in range(_ACCOUNT_LIMIT):
+        stage.faults.enter_context(closing(obstacles.connect_as_application(stage.cluster, stage.old.name)))
+    _set_on_primary(stage, "max_user_connections", str(_ACCOUNT_LIMIT))
+    stage.expect_no_move()
+    stage.expect_cause("max_user_connections")
+
+
+def restarted_cut_off(stage: Stage) -> None:
+    """The primary restarts during a pause of the manager, and its replicas cannot reconnect to it."""
+    stage.write()
+    replicas = ", ".join(str(stage.hosts.lab.where.host(short_name(each))) for each in stage.replicas)
+    with manager.manager_paused(stage.cluster):
+        stage.inject(stage.old.name, KILLED)
+        stage.faults.enter_context(obstacles.firewall(stage.hosts, stage.old.name, f"ip saddr {{ {replicas} }} drop"))
+        stage.hosts.heal(stage.old.name, KILLED)
+        Deadline(60).wait_until(lambda: stage.manager.status()["members"][stage.old.name]["answer"] == "ok", 0.5)
+    stage.expect_move(round(time.monotonic() - stage.began + LONGEST_STALL, 1))
+
+
 def replica_disk_hung(stage: Stage) -> None:
     """A replica's disk hangs. Later, a switchover elects its target."""
     stage.write()
@@ -188,6 +219,21 @@ def manager_disk_hung(stage: Stage) -> None:
     stage.expect_move()
 
 
+def manager_disk_full(stage: Stage) -> None:
+    """The primary dies while the disk with the manager's history and journals is full."""
+    target, filler = Target(stage.hosts.lab, CONTROL_HOST), f"{_MANAGER_STATE}/filler"
+    stage.faults.enter_context(extra_disks.attached(target, manager.UNIT, (_MANAGER_STATE, JOURNAL_DIRECTORY)))
+    stage.manager.ready(stage.old.name)
+    stage.write()
+    stage.hosts.run(CONTROL_HOST, "sh", "-c", f"fallocate -l 1T {filler}; cat /dev/zero >> {filler}", check=False)
+    try:
+        stage.inject(stage.old.name, KILLED)
+        stage.expect_move(UNDELAYED)
+    finally:
+        stage.hosts.run(CONTROL_HOST, "rm", filler)
+    Deadline(OVERDUE).wait_until(lambda: "history" not in stage.statuses[-1].text, 0.5)
+
+
 def read_lock(stage: Stage) -> None:
     """An administrator holds the global read lock on the primary."""
     stage.write()
@@ -209,6 +255,14 @@ def operator_failover(stage: Stage) -> None:
     if answer.get("outcome") != PROMOTED:
         raise DrillError(f"mysql-ha failover: {answer}")
     stage.expect_move(round(waited + UNDELAYED, 1))
+
+
+def _set_on_primary(stage: Stage, variable: str, value: str) -> None:
+    before = stage.hosts.sql(stage.old.name, f"SELECT QUOTE(@@GLOBAL.{variable})")
+    before = before.strip("'") if value.isdigit() else before
+    stage.faults.callback(stage.hosts.sql, stage.old.name, f"SET GLOBAL {variable} = {before}")
+    stage.hosts.sql(stage.old.name, f"SET GLOBAL {variable} = {value}")
+    stage.began = time.monotonic()
 
 
 def _block_write_port(stage: Stage, name: str) -> None:
@@ -234,9 +288,20 @@ TOTAL_STALLS = (
     lock_held,
     names_unresolved,
     connections_full,
+    logins_fail,
     manager_disk_hung,
+    manager_disk_full,
 )
-WITHOUT_WITNESSES = (*TOTAL_STALLS, disk_slow, replica_disk_hung, clients_reach_nothing, read_lock, operator_failover)
+WITHOUT_WITNESSES = (
+    *TOTAL_STALLS,
+    disk_slow,
+    replica_disk_hung,
+    clients_reach_nothing,
+    account_at_limit,
+    restarted_cut_off,
+    read_lock,
+    operator_failover,
+)
 WITH_WITNESSES = (disk_hung, keeper_down, lost_acknowledgement, connections_full, replica_disk_hung, witness_disk_hung)
 """The cases in which it matters what acknowledges."""
 CASES = {each.__name__: each for each in (*WITHOUT_WITNESSES, witness_disk_hung)}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -21,8 +22,9 @@ from drills.group.cases import Case, wait_for_more_writes
 from drills.group.judge import equal, longest_pause, within
 from drills.recovery import LIBRARY
 from harness import access
+from harness.cluster import Cluster
 from harness.innodb_cluster import WITHIN, InnoDBCluster
-from harness.manager import APPLICATION_HOST
+from harness.manager import APPLICATION_HOST, BY, PROMOTED, Manager
 from harness.writer import Writer
 from lab.process import wait_until
 
@@ -123,6 +125,33 @@ def locked(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
     return checks
 
 
+def through_the_manager(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
+    """A pause keeps a stalled primary, ``mysql-ha failover`` replaces it, and ``mysql-ha ack`` ends a cooldown."""
+    _end_cooldown(cluster)
+    access.play("lossless.mysql_ha.manager", mysql_ha_innodb_cluster=True, mysql_ha_manager_hosts="mysql_control")
+    manager, name = Manager(Cluster(cluster.access, cluster.hosts)), cluster.primary()[0]
+    with contextlib.ExitStack() as stack:
+        manager.pause()
+        stack.callback(manager.resume)
+        stack.enter_context(_innodb_occupied(cluster, name))
+        time.sleep(LIMIT + 2)
+        checks = [equal("stayed", cluster.primary()[0], name)]
+        entry = manager.ask("failover", cluster.access.cluster, "--by", BY)
+        checks.append(equal("operated", (entry.get("outcome"), entry.get("old_primary")), (PROMOTED, name)))
+    for _move in range(2):
+        cluster.until(status.OK)
+        manager.acknowledge(manager.history()[0])
+        stalled = cluster.primary()[0]
+        with _innodb_occupied(cluster, stalled):
+            _until(cluster, f"{stalled} is replaced", functools.partial(_has_other_primary, stalled))
+            wait_for_more_writes(writer)
+    return checks
+
+
+def _has_other_primary(name: str, found: status.Status) -> bool:
+    return found.primary is not None and found.primary.name != name
+
+
 def ignores_locks(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
     """Mutant of ``locked``: no evidence holds a move back."""
     path = f"{LIBRARY}/ansible_collections/lossless/mysql_ha/plugins/module_utils/group/stall.py"
@@ -205,7 +234,10 @@ def schemas_dropped(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
 CASES: Mapping[str, Case] = {
     "disk_hung": _moves_after("disk_hung"),
     "routers_cut_off": _moves_after("cut", {"peer": APPLICATION_HOST, "direction": "both"}),
-    **{each.__name__: each for each in (unlisted_cause, locked, secondary_disk_hung, connections_full)},
+    **{
+        each.__name__: each
+        for each in (unlisted_cause, locked, through_the_manager, secondary_disk_hung, connections_full)
+    },
     "disk_slow": _moves_after("disk_slow"),
     "schemas_dropped": schemas_dropped,
 }

@@ -105,7 +105,6 @@ HOLDS: dict[str, tuple[Rules, dict[str, Any], str]] = {
     "paused": (RULES, {"pause": Pause("ann", "upgrade", NOW - 5)}, "paused by ann"),
     "not automatic": (Rules(automatic=False), {}, "automatic failover is off"),
     "maintenance": (Rules(maintenance=(Window("disks", NOW - 1, NOW + 1),)), {}, "maintenance: disks"),
-    "cannot write": (RULES, {"unwritable": "disk full"}, "disk full"),
     "an unproven one before": (RULES, {"attempts": [attempt(PROMOTED, zero_loss="unproven")]}, "not proven"),
 }
 

@@ -21,6 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.proxy_re
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import client_errors
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import Holder
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keeper_report import Problem
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
@@ -248,3 +249,18 @@ def test_disk_that_crawls_for_a_minute_moves_the_primary():
     assert Cluster().run(200, disk(0.09), disk(0.001), commits=always) is None
     assert Cluster().run(200, disk(0.005), disk(0.00001), commits=always) is None
     assert Cluster().run(200, disk(0.2, writers=working), disk(0.001), commits=always) is None
+
+
+def test_account_at_its_limit_is_reported_and_moves_nothing():
+    cluster = Cluster()
+    assert cluster.run(30, having(client_error=client_errors.KNOWN[1226]), commits=always) is None
+    assert cluster.view.verdict.verdict == verdict.DEGRADED and "resource limit" in cluster.view.verdict.reasons[0]
+
+
+def test_read_only_primary_moves_only_if_it_alone_has_restarted():
+    def started(at):
+        return doing(lambda _t: {"started": at}, writable=False, beat_written_at=50.0)
+
+    assert Cluster().run(30, started(60.0)) == 10.5
+    assert Cluster().run(30, started(40.0)) is None
+    assert Cluster().run(30, started(60.0), having(last_queued="")) is None
