@@ -550,7 +550,7 @@ def _too_few_replicas(term: TermRow, reachable: Mapping[str, str], required: int
         "accept possible data loss by setting accept_data_loss (mysql_ha_accept_data_loss in a playbook) to your name"
     )
     if mode == PLANNED:
-        otherwise = "take it out of service first: mysql-ha member CLUSTER MEMBER take_out"
+        otherwise = "take it out of service first: mysql-ha member take-out CLUSTER MEMBER"
     absent = [m.name for m in term.acknowledgers if m.server_uuid not in reachable.values()]
     return make_reason(
         "too_few_acknowledgers",

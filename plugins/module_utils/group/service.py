@@ -36,6 +36,7 @@ _OPTIONAL = {
     "max_write_stall": (NUMBER, Config.max_write_stall),
     "cooldown": (NUMBER, Config.cooldown),
     "router_user": (str, ""),
+    "manager_user": (str, ""),
     # The library's digest. It makes an update of the library a change of this file.
     "library": (str, ""),
 }
@@ -60,6 +61,7 @@ def parse(text: str, path: str) -> Config:
         max_write_stall=float(values["max_write_stall"]),
         cooldown=float(values["cooldown"]),
         router_user=values["router_user"],
+        manager_user=values["manager_user"],
     )
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Monitors InnoDB Clusters, one thread each. They elect their own primary, so this only records and passes on requests."""
+"""Monitors InnoDB Clusters, one thread each. It records their elections, and passes on an operator's requests."""
 
 from __future__ import annotations
 

@@ -3,8 +3,8 @@
 
 It is one append-only file of JSON lines, each fsynced before the call returns: the start, updates and end of
 recoveries, and acknowledgements, pauses and resumes. A line truncated by a crash is ignored. While the history cannot
-be written, ``unwritable`` gives the cause, and an operator's requests fail, except for a failover. Failovers and repairs
-are kept in memory, and written later. A disk that hangs only delays the records (``state_disk.py``).
+be written, ``unwritable`` gives the cause, and an operator's requests fail, except for a failover. Failovers and
+repairs are kept in memory, and written later. A disk that hangs only delays the records (``state_disk.py``).
 """
 
 from __future__ import annotations

@@ -136,8 +136,8 @@ def statement(
         return f"@@GLOBAL.{own}" if own in known else "NULL"
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
-        status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
-        status_names += "".join(f", '{name}'" for name in (*_REFUSALS, _ABORTED))
+        status_names = ",".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
+        status_names += "".join(f",'{name}'" for name in (*_REFUSALS, _ABORTED))
         # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"

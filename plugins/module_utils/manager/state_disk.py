@@ -12,6 +12,7 @@ import errno
 import functools
 from typing import Any, Callable, Mapping, Optional, TypeVar
 
+from ..errors import HaError
 from ..journal import InterruptedRun, Journal, unwritable
 
 WRITE_SECONDS = 1.0
