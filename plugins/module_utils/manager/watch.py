@@ -10,7 +10,6 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import dataclasses
-import functools
 import heapq
 import itertools
 import math
@@ -24,30 +23,28 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 from ..errors import HaError
 from ..failover.interrupted import InterruptedRuns
 from ..failover.plan import PLANNED
-from ..replication.member import BRING_BACK, FOLLOW, START
-from ..replication.reopen import REOPEN
 from ..service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
 from ..version import VERSION
-from . import auto_repair, failover_time, policy, readiness, restarts, throttle, verdict, write_stall
+from . import failover_time, policy, readiness, restarts, throttle, verdict, write_stall
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
 from .failover_connections import FailoverConnections
-from .fence import fence_old_primary
 from .full_check import FullChecks, RunCheck, run_full_check
 from .groups import Groups, explained
-from .history import MANAGER, History
+from .history import History
 from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, run_operation
 from .policy import Act, NoAction, Situation
 from .proxies import Proxies
 from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
-from .repointer import Repointer
+from .repairs import Repairs
 from .sample import Sample
 from .status import cluster_status, explain
 from .verdict import ClusterState, Tick, Verdict
 from .view import View
+from .watched_cluster import Claims, WatchedCluster
 from .withdrawals import Read, Withdrawals
 
 Log = Callable[[int, str], None]
@@ -68,42 +65,7 @@ unhealthy, unless it had completed the promotion.
 RESTORE = "restore_cluster"
 """The name under which the recoveries of an earlier timeline are acknowledged."""
 
-_REGISTER = (BRING_BACK, MANAGER, "it rejoined")
-_START = (START, MANAGER, "its receiver had stopped with an error")
-_DISABLE_SOURCE_SEMI_SYNC = (START, MANAGER, "it had source-side semi-sync enabled")
-_FORCE_START = (START, MANAGER, "its receiver was stopped and writes were unavailable")
-
 _QUIET = frozenset({verdict.HEALTHY, verdict.CONTROLLER_CUT})
-
-
-class _Cluster:
-    """The loop's state for one cluster."""
-
-    def __init__(self, config: ClusterConfig, now: float, wall: float, due: float) -> None:
-        self.config = config
-        self.due = due
-        self.asked_for = due
-        self.extra: Optional[float] = None
-        self.last_asked = -1.0
-        self.good_at: Optional[float] = None
-        self.check_refusals = True
-        self.commits = False
-        """Its primary is healthy, though clients may not reach it."""
-        self.stall_ended: Optional[tuple[int, float]] = None
-        self.restarts = restarts.Restarts()
-        self.resume: Optional[Mapping[str, Any]] = None
-        self.journals_at = -math.inf
-        self.journals: Optional[concurrent.futures.Future[None]] = None
-        self.journal_trouble = ""
-        self.resumed: set[str] = set()
-        self.returns: dict[str, tuple[int, float]] = {}
-        """By member: the number of attempts to bring it back, and the time of the next one."""
-        self.opening = (0, math.inf)
-        """The same for making a restarted primary writable."""
-        self.view = View(config, ClusterState(), Verdict(verdict.UNKNOWN, ("not polled yet",)), NoAction(), wall, wall)
-
-    def next_at(self) -> float:
-        return self.due if self.extra is None else min(self.due, self.extra)
 
 
 class Manager:
@@ -141,19 +103,16 @@ class Manager:
         self._kept = kept
         self._proxies = proxies
         self._maintain = maintain
-        self._is_due = is_due
         self._links = links or Links(clock=clock)
         self._interrupted = InterruptedRuns(config.journal_directory, wall=wall)
         self._started_at = wall()
         self._tick_late = 0.0
         self._tick_took: Optional[float] = None
-        self._clusters: dict[str, _Cluster] = {}
+        self._clusters: dict[str, WatchedCluster] = {}
         self._timers: list[tuple[float, int, str]] = []
         self._count = itertools.count()
         self._guard = threading.Lock()
-        self._running: set[str] = set()
-        self._operating: set[str] = set()
-        """The clusters with a member operation. The failover of a dead primary does not wait for one: it yields."""
+        self._claims = Claims()
         self._recoveries = concurrent.futures.ThreadPoolExecutor(config.recoveries_at_once, "recovery")
         self._operations = concurrent.futures.ThreadPoolExecutor(config.recoveries_at_once, "operation")
         self._hooks = concurrent.futures.ThreadPoolExecutor(32, "hooks")
@@ -164,7 +123,16 @@ class Manager:
         )
         self._backups = backups or Backups(lambda name, why: self._log(WARNING, f"{name}: backups: {why}"))
         self._groups = Groups(history, self._submit_hooks, lambda line: self._log(WARNING, line))
-        self._repointer = Repointer(lambda line: self._log(WARNING, line), clock=clock)
+        self._repairs = Repairs(
+            history,
+            self._claims,
+            log,
+            submit=lambda task: self._operations.submit(task).add_done_callback(self._on_task_done),
+            failover_holds=self._current_holds,
+            maintenance=self._maintenance,
+            is_due=is_due,
+            clock=clock,
+        )
         self._withdrawals = (
             Withdrawals(history, config.journal_directory, self._notify, log, read=withdrawn, clock=clock, wall=wall)
             if withdrawn
@@ -237,7 +205,7 @@ class Manager:
         self._hooks.shutdown(wait=True)
         self._journals.shutdown(wait=True)
         self._surveys.close()
-        self._repointer.close()
+        self._repairs.close()
         self._backups.close()
         if self._proxies:
             self._proxies.close()
@@ -266,7 +234,7 @@ class Manager:
             if known is None:
                 # Give the first connections a moment.
                 due = now + single.timing.tick * (0.5 + number % SLOTS / SLOTS)
-                known = _Cluster(single, now, wall, due)
+                known = WatchedCluster(single, now, wall, due)
             elif known.config != single:
                 known.config = single
                 known.view = dataclasses.replace(known.view, config=single)
@@ -274,17 +242,17 @@ class Manager:
             self._schedule(known)
         self._clusters = clusters
 
-    def _schedule(self, cluster: _Cluster) -> None:
+    def _schedule(self, cluster: WatchedCluster) -> None:
         heapq.heappush(self._timers, (cluster.next_at(), next(self._count), cluster.config.name))
 
-    def _schedule_poll(self, cluster: _Cluster, when: float) -> None:
+    def _schedule_poll(self, cluster: WatchedCluster, when: float) -> None:
         """Schedule an extra poll at ``when``, but not too soon after the previous poll."""
         when = max(when, cluster.last_asked + MIN_POLL_GAP)
         if when < cluster.due and (cluster.extra is None or when < cluster.extra):
             cluster.extra = when
             self._schedule(cluster)
 
-    def _poll(self, cluster: _Cluster, now: float) -> None:
+    def _poll(self, cluster: WatchedCluster, now: float) -> None:
         timing = cluster.config.timing
         if cluster.due <= now:
             cluster.asked_for = cluster.due
@@ -300,7 +268,7 @@ class Manager:
             self._schedule_poll(cluster, now + 2 * MIN_POLL_GAP)
         self._schedule(cluster)
 
-    def _on_round(self, cluster: _Cluster, ended: Round) -> None:
+    def _on_round(self, cluster: WatchedCluster, ended: Round) -> None:
         config = cluster.config
         timing = config.timing
         took = ended.ended_at - ended.asked_at
@@ -340,16 +308,17 @@ class Manager:
         else:
             # A stall does not stop the repairs: one of them may end it.
             self._check_journals(cluster, detected, now)
-            self._check_repairs(cluster, detected, tick, now)
-            self._check_closed_primary(cluster, detected, tick, now)
-            self._check_sources(cluster, detected, tick, now)
+            if not self._config.dry_run:
+                self._repairs.tick(cluster, detected, tick, now)
             self._surveys.tick(cluster.view)
             if self._withdrawals and (query := self._withdrawals.tick(cluster.view)):
                 query.add_done_callback(self._on_task_done)
-            if self._kept and not self._is_claimed(config.name) and not self._config.dry_run:
+            if self._kept and not self._claims.holds(config.name) and not self._config.dry_run:
                 self._kept.tick(config, [name for name, answer in tick.answers.items() if isinstance(answer, Sample)])
 
-    def _assess_stall(self, cluster: _Cluster, watched: ClusterState, found: Verdict, now: float) -> write_stall.Stall:
+    def _assess_stall(
+        self, cluster: WatchedCluster, watched: ClusterState, found: Verdict, now: float
+    ) -> write_stall.Stall:
         config, before = cluster.config, cluster.view.stall
         if self._proxies:
             self._proxies.tick(config)
@@ -362,7 +331,7 @@ class Manager:
 
     def _publish(
         self,
-        cluster: _Cluster,
+        cluster: WatchedCluster,
         watched: ClusterState,
         found: Verdict,
         decision: policy.Decision,
@@ -387,22 +356,22 @@ class Manager:
             self._log(WARNING, f"{cluster.config.name}: {decision.action}: {'; '.join(decision.reasons)}")
 
     # --- decisions and actions ---------------------------------------------------------------------------------------
-    def _decide(self, cluster: _Cluster, found: Verdict, watched: ClusterState, now: float) -> policy.Decision:
+    def _decide(self, cluster: WatchedCluster, found: Verdict, watched: ClusterState, now: float) -> policy.Decision:
         quiet = found.verdict in _QUIET or (found.verdict == verdict.DEGRADED and not found.closed)
-        if quiet and not self._is_claimed(cluster.config.name):
+        if quiet and not self._claims.holds(cluster.config.name):
             return NoAction()
         situation = self._situation(cluster, watched)
         if found.verdict in policy.DEATHS or found.stalled:
-            situation = dataclasses.replace(situation, running=cluster.config.name in self._running)
+            situation = dataclasses.replace(situation, running=cluster.config.name in self._claims.recoveries)
         return policy.decide(found, cluster.config.rules, situation, now)
 
-    def _situation(self, cluster: _Cluster, watched: ClusterState) -> Situation:
+    def _situation(self, cluster: WatchedCluster, watched: ClusterState) -> Situation:
         name = cluster.config.name
         return Situation(
             attempts=self._history.attempts(name),
             pause=self._history.pause_of(name),
-            running=self._is_claimed(name),
-            busy=len(self._running) >= self._config.recoveries_at_once,
+            running=self._claims.holds(name),
+            busy=len(self._claims.recoveries) >= self._config.recoveries_at_once,
             term=watched.term.term if watched.term else 0,
             healthy_at=cluster.good_at or 0.0,
             returned_at=cluster.restarts.returned_at,
@@ -410,7 +379,7 @@ class Manager:
             stall_ended=cluster.stall_ended,
         )
 
-    def _act(self, cluster: _Cluster, act: Act, watched: ClusterState, found: Verdict, now: float) -> None:
+    def _act(self, cluster: WatchedCluster, act: Act, watched: ClusterState, found: Verdict, now: float) -> None:
         config = cluster.config
         # ``closed``: the primary is reachable, but an unfinished failover from it must be completed.
         cut = found.verdict in verdict.ALIVE_BUT_BLOCKED or found.closed
@@ -439,7 +408,7 @@ class Manager:
             return
         self._begin(cluster, cause)
 
-    def _resume_failover(self, cluster: _Cluster, found: Verdict, watched: ClusterState, now: float) -> None:
+    def _resume_failover(self, cluster: WatchedCluster, found: Verdict, watched: ClusterState, now: float) -> None:
         """Resume, once, a failover that an earlier manager or a module started.
 
         The procedure finds its journal, and rolls forward if the promotion had begun, otherwise back.
@@ -460,7 +429,7 @@ class Manager:
         )
         self._begin(cluster, cause)
 
-    def _check_journals(self, cluster: _Cluster, found: Verdict, now: float) -> None:
+    def _check_journals(self, cluster: WatchedCluster, found: Verdict, now: float) -> None:
         """Scan this host's failover journals for an interrupted run, of a module or of the manager.
 
         A dead primary needs no scan: its failover resumes the run anyway. The scan runs in its own thread, because a
@@ -481,7 +450,7 @@ class Manager:
         if error is not None:
             self._log(ERROR, f"a background task failed with {type(error).__name__}: {error}")
 
-    def _find_interrupted(self, cluster: _Cluster) -> None:
+    def _find_interrupted(self, cluster: WatchedCluster) -> None:
         name = cluster.config.name
         try:
             left = self._interrupted.of(name)
@@ -493,7 +462,7 @@ class Manager:
         cluster.journal_trouble = ""
         if left is None or left.run_id in cluster.resumed:
             return
-        if self._is_claimed(name):
+        if self._claims.holds(name):
             cluster.journals_at = -math.inf  # scan again as soon as that has ended
             return
         self._log(WARNING, f"{name}: run {left.run_id} was interrupted; resuming it")
@@ -501,131 +470,25 @@ class Manager:
         cluster.resume = {"id": left.run_id, "old_primary": begin.get("old_primary")}
         self._links.wake()
 
-    def _check_repairs(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Register a rejoined old primary, or restart a stopped receiver: one at a time, in a worker thread."""
-        term = cluster.view.watched.term
-        if found.verdict not in (verdict.HEALTHY, verdict.DEGRADED) or term is None:
-            return
-        if not cluster.config.rules.rejoin or self._config.dry_run:
-            return
-        # Registering needs a writable primary; restarting a receiver may be what lets the primary become writable.
-        came_back = () if found.closed else auto_repair.members_to_register(term, tick.answers, cluster.config.members)
-        back = dict.fromkeys(came_back, _REGISTER)
-        back.update(
-            dict.fromkeys(auto_repair.replicas_with_source_semi_sync(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC)
-        )
-        back.update(dict.fromkeys(auto_repair.failed_receivers(term, tick.answers), _START))
-        stopped = auto_repair.stopped_receivers(term, tick.answers)
-        back.update(dict.fromkeys(stopped, _FORCE_START))
-        grace = dict.fromkeys(stopped, (0, self._clock() + auto_repair.OPERATOR_GRACE))
-        cluster.returns = {name: tried for name, tried in {**grace, **cluster.returns}.items() if name in back}
-        due = [name for name in back if cluster.returns.get(name, (0, 0.0))[1] <= self._clock()]
-        if not due or self._current_holds(cluster, now):
-            return
-        if self._claim(cluster.config.name, self._operating):
-            asked = MemberOperation(due[0], *back[due[0]])
-            self._operations.submit(self._bring_back, cluster, asked).add_done_callback(self._on_task_done)
-
-    def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
-        refused = cluster.returns.get(asked.member, (0, 0.0))[0]
-        why = self._run_automatic(cluster, asked, self._is_due)
-        longest = auto_repair.REGISTER_RETRY_MAX if asked.operation == BRING_BACK else auto_repair.RETRY_MAX
-        cluster.returns[asked.member] = (refused + 1, self._clock() + auto_repair.retry_delay(refused + 1, longest))
-        if why and not refused:
-            self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
-
-    def _check_sources(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Fence or repoint the members that missed a change of primary, while the primary is healthy."""
-        term, config = cluster.view.watched.term, cluster.config
-        allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
-        names: Sequence[str] = ()
-        repair = functools.partial(self._follow, cluster)
-        if term is not None and allowed:
-            if names := auto_repair.old_primaries_to_fence(term, tick.answers):
-                repair = functools.partial(fence_old_primary, config, term=term)
-            else:
-                names = auto_repair.replicas_to_repoint(term, tick.answers)
-        if names and self._current_holds(cluster, now):
-            names = ()
-        self._repointer.tick(config.name, names, repair)
-
-    def _follow(self, cluster: _Cluster, member: str) -> str:
-        asked = MemberOperation(member, FOLLOW, MANAGER, "it is not replicating from the primary")
-        try:
-            why = self._is_due(cluster.config, asked.request)
-        except HaError as error:
-            why = str(error)
-        if why or not cluster.commits or not self._claim(cluster.config.name, self._operating):
-            return why
-        return self._run_automatic(cluster, asked, lambda _config, _request: "")
-
-    def _check_closed_primary(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Make a restarted primary writable, in a worker thread, if its own host has not."""
-        term, config = cluster.view.watched.term, cluster.config
-        if term is None or not found.closed or found.turned or not auto_repair.can_make_writable(term, tick.answers):
-            cluster.opening = (0, math.inf)
-            return
-        refused, due = cluster.opening
-        if due == math.inf:
-            cluster.opening = (0, self._clock() + auto_repair.HOST_GRACE)
-            return
-        held = policy.global_holds(config.rules, self._situation(cluster, cluster.view.watched), now)
-        # An interrupted failover takes precedence.
-        looking = cluster.journals is not None and not cluster.journals.done()
-        if looking or due > self._clock() or held or config.rules.dry_run or self._config.dry_run:
-            return
-        if self._claim(config.name, self._operating):
-            self._operations.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._on_task_done)
-
-    def _reopen(self, cluster: _Cluster, primary: str, refused: int) -> None:
-        asked = MemberOperation(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
-        why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.opening = (
-            refused + 1,
-            self._clock() + auto_repair.retry_delay(refused + 1, auto_repair.REOPEN_RETRY_MAX),
-        )
-        if why and not refused:
-            self._log(WARNING, f"{cluster.config.name}: {primary} was restarted and is not writable yet: {why}")
-
-    def _run_automatic(self, cluster: _Cluster, asked: MemberOperation, is_due: IsDue) -> str:
-        """Run an automatic member operation if it can start now. Return why it was not done, or an empty string."""
-        name = cluster.config.name
-        try:
-            why = is_due(cluster.config, asked.request)
-            if not why:
-                self._log(INFO, f"{name}: {asked.operation} of {asked.member}: {asked.reason}")
-                watched, verdict_now = cluster.view.watched, cluster.view.verdict
-                cause = Cause(
-                    verdict=verdict_now.verdict,
-                    old_primary=verdict_now.primary,
-                    old_primary_uuid=verdict_now.primary_uuid,
-                    term=watched.term.term if watched.term else 0,
-                )
-                Maintenance(cluster.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
-        except HaError as error:
-            why = str(error)
-        finally:
-            with self._guard:
-                self._operating.discard(name)
-        return why
-
-    def _current_holds(self, cluster: _Cluster, now: float) -> Sequence[str]:
+    def _current_holds(self, cluster: WatchedCluster, now: float) -> Sequence[str]:
         """Return what would block automatic action if the primary failed now."""
         decided = self._after_death(cluster, now)
         if isinstance(decided, Act):
             return ("dry run",) if decided.dry_run else ()
         return decided.reasons
 
-    def _after_death(self, cluster: _Cluster, now: float) -> policy.Decision:
+    def _after_death(self, cluster: WatchedCluster, now: float) -> policy.Decision:
         """Return what the policy would decide if the primary failed now."""
         watched = cluster.view.watched
         uuid = watched.term.primary_uuid if watched.term else ""
         death = Verdict(verdict.DEAD, (), cluster.view.verdict.primary, uuid)
         return policy.decide(death, cluster.config.rules, self._situation(cluster, watched), now)
 
-    def _begin(self, cluster: _Cluster, cause: Cause) -> None:
+    def _begin(self, cluster: WatchedCluster, cause: Cause) -> None:
         config = cluster.config
-        if not self._claim(config.name, self._running, urgent=cause.verdict in policy.DEATHS or bool(cause.moves)):
+        if not self._claims.take(
+            config.name, self._claims.recoveries, urgent=cause.verdict in policy.DEATHS or bool(cause.moves)
+        ):
             return
         self._log(WARNING, f"{config.name}: failing over from {cause.old_primary} ({cause.verdict})")
         recovery = self._recovery(config)
@@ -645,6 +508,9 @@ class Manager:
     def _recovery(self, config: ClusterConfig) -> Recovery:
         return Recovery(config, self._history, self._config.journal_directory, do=self._do, wall=self._wall)
 
+    def _maintenance(self, config: ClusterConfig) -> Maintenance:
+        return Maintenance(config, self._history, do=self._maintain, wall=self._wall)
+
     def _submit_hooks(self, recovery: Recovery) -> None:
         self._hooks.submit(recovery.run_after_hooks, self._ending.wait)
 
@@ -653,20 +519,8 @@ class Manager:
         recovery.adopt(recorded)
         self._submit_hooks(recovery)
 
-    def _is_claimed(self, name: str) -> bool:
-        return name in self._running or name in self._operating
-
-    def _claim(self, name: str, claims: set[str], *, urgent: bool = False) -> bool:
-        """Add the cluster to the claims, unless something runs on it. ``urgent``: a member operation does not count."""
-        with self._guard:
-            if name in self._running or (name in self._operating and not urgent):
-                return False
-            claims.add(name)
-            return True
-
     def _on_ended(self, name: str, done: concurrent.futures.Future[Mapping[str, Any]]) -> None:
-        with self._guard:
-            self._running.discard(name)
+        self._claims.release(name, self._claims.recoveries)
         error = done.exception()
         if error is not None:
             # A bug: log it, record it if possible, and keep monitoring the other clusters.
@@ -696,7 +550,7 @@ class Manager:
             self._schedule_poll(cluster, self._clock())
 
     # --- the api ----------------------------------------------------------------------------------------------------
-    def _cluster(self, name: str) -> _Cluster:
+    def _cluster(self, name: str) -> WatchedCluster:
         found = self._clusters.get(name)
         if name in self._groups.status():
             raise HaError(
@@ -739,7 +593,7 @@ class Manager:
             },
         }
 
-    def _status_of(self, cluster: _Cluster, now: float, monotonic: float) -> dict[str, Any]:
+    def _status_of(self, cluster: WatchedCluster, now: float, monotonic: float) -> dict[str, Any]:
         name = cluster.config.name
         known = self._backups.of(name)
         return cluster_status(
@@ -804,7 +658,7 @@ class Manager:
         """Claim the cluster for an operator who moves its primary, and run the hooks afterwards."""
         known = self._cluster(cluster)
         recovery = self._recovery(known.config)
-        with self._exclusive(known, self._running, urgent=urgent) as cause:
+        with self._exclusive(known, self._claims.recoveries, urgent=urgent) as cause:
             self._log(WARNING, f"{cluster}: {what}")
             try:
                 yield recovery, cause
@@ -822,18 +676,18 @@ class Manager:
                 next_step="Run mysql-ha status CLUSTER to list the members.",
             )
         asked = MemberOperation(member, operation, by, reason)
-        with self._exclusive(known, self._operating) as cause:
+        with self._exclusive(known, self._claims.operations) as cause:
             self._log(WARNING, f"{cluster}: {operation} of {member}, requested by {by}: {reason or 'no reason given'}")
-            return Maintenance(known.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
+            return self._maintenance(known.config).run(asked, cause)
 
     @contextlib.contextmanager
-    def _exclusive(self, cluster: _Cluster, claims: set[str], *, urgent: bool = False) -> Iterator[Cause]:
+    def _exclusive(self, cluster: WatchedCluster, claims: set[str], *, urgent: bool = False) -> Iterator[Cause]:
         """Claim the cluster for an operator's request, and yield its current state as the cause.
 
         :raises HaError: ``recovery_running``.
         """
         name = cluster.config.name
-        if not self._claim(name, claims, urgent=urgent):
+        if not self._claims.take(name, claims, urgent=urgent):
             raise HaError(
                 "recovery_running",
                 f"a recovery of {name} is running",
@@ -852,8 +706,7 @@ class Manager:
                 term=watched.term.term if watched.term else 0,
             )
         finally:
-            with self._guard:
-                claims.discard(name)
+            self._claims.release(name, claims)
 
     def explain(self, cluster: str) -> Mapping[str, Any]:
         group = self._groups.status().get(cluster)
