@@ -12,6 +12,7 @@ minor_changes:
   - The manager fences an old primary whose keeper is not running.
 bugfixes:
   - Convergence is no longer refused by its own lock after a member's address has changed from a host name to its IP address.
-  - The status is no longer healthy while the primary refuses connections, or a proxy cannot reach it.
+  - The status is no longer healthy while the primary refuses connections, an account has reached a limit or has an expired password,
+    or a proxy cannot reach the primary.
   - The status names the observed cause of blocked commits and one command, instead of a list of possible causes.
-  - A hung disk under the manager's history or journals no longer stops failure detection and failover.
+  - A hung or full disk under the manager's history or journals no longer stops failure detection and failover.

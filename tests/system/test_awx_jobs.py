@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import shutil
 
 import ansible_runner
@@ -73,6 +74,21 @@ def test_workflow_and_rulebook_jobs(tower):
     with pytest.raises(AssertionError, match="unknown_city"):
         tower.launch("continue_alone", mysql_ha_continue_in="Oslo", mysql_ha_decided_by="the test")
     tower.launch("consistency", mysql_ha_consistency_include="lossless_drill.account, lossless_drill.ledger")
+
+
+def test_live_primary_is_replaced_while_its_disk_hangs_and_the_replicas_are_full(tower):
+    cluster, old = tower.cluster, tower.cluster.primary().name
+    with contextlib.ExitStack() as faults:
+        faults.callback(cluster.repair)
+        faults.enter_context(manager.manager_paused(cluster))
+        for name in set(tower.names) - {old}:
+            faults.enter_context(obstacles.connections_full(cluster, name))
+        faults.callback(cluster.hosts.heal)
+        cluster.hosts.inject(old, "disk_hung")
+        with pytest.raises(AssertionError, match=f"mysql_ha_replace_primary={old}"):
+            tower.launch("failover")
+        assert tower.launch("failover", mysql_ha_replace_primary=old)["lossless_failover"]["zero_loss"] == "proven"
+    assert cluster.primary().name != old
 
 
 def test_backups(tower):
