@@ -13,6 +13,7 @@ from drills.large import MEGABYTES
 from drills.paths import JOURNALS, RESULTS
 from drills.run import Run, log_result
 from drills.steps import HAPROXY, VIP, WRITE_PORT, Scenario
+from harness import binlog_encryption
 from harness.access import Access
 from harness.cluster import Cluster
 from harness.progress import log_progress
@@ -22,6 +23,11 @@ def features(reach: Access) -> set[str]:
     """Return the features of this cluster that a scenario may require."""
     present = {VIP: reach.address, WRITE_PORT: reach.write_ports, HAPROXY: reach.haproxy_writer}
     return {what for what, configured in present.items() if configured}
+
+
+def _verify_encryption(cluster: Cluster) -> None:
+    if count := binlog_encryption.require_if_configured(cluster):
+        log_progress(f"the newest binlog and relay log of every server are encrypted ({count} files)")
 
 
 def run(
@@ -48,6 +54,7 @@ def run(
     driver = choose(wanted, cluster, RESULTS, JOURNALS)
     version = cluster.primary().version
     log_progress(f"{len(scenarios)} scenarios, {repeat} time(s) each; seed {seed}; driver {driver.name}")
+    _verify_encryption(cluster)
     results: list[dict[str, Any]] = []
     began_at = time.time()
     for number in range(repeat):
@@ -77,6 +84,7 @@ def run(
                 # The evidence is kept; the next run starts from a healthy cluster.
                 cluster.hosts.heal()
                 cluster.repair()
+            _verify_encryption(cluster)
     failed = sum(bool(found["violations"]) for found in results)
     log_progress(
         f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}"

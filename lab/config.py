@@ -62,6 +62,7 @@ class Config:
     seed: int
     routed: bool = False
     haproxy: bool = False
+    binlog_encryption: bool = False
     acknowledgement: str = ""
     distance: str = ""
     named_layout: layouts.Layout | None = None
@@ -232,6 +233,7 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         seed=int(seed),
         routed=routed,
         haproxy=get_bool("LAB_HAPROXY", "no"),
+        binlog_encryption=get_bool("LAB_BINLOG_ENCRYPTION", "no"),
         acknowledgement=get("LAB_ACKNOWLEDGEMENT", ""),
         owner=owner,
         distance=get("LAB_DISTANCE", ""),

@@ -19,6 +19,13 @@ _HEAVY = {
     "drill_change_tables_every": 2,
 }
 """Application workload in addition to small transactions."""
+_ENCRYPTED = {
+    "mysql_ha_keyring": "file",
+    "server_settings": {"binlog_encryption": True},
+    # The archiver refuses to store an encrypted binlog in plain text.
+    "backup_key_file": "/etc/lossless-mysql-ha/backup.key",
+    "mysql_ha_backup_key": "{{ lookup('password', mysql_ha_lab_secrets ~ '/backup_key', length=32) | b64encode }}",
+}
 
 
 def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
@@ -74,6 +81,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
                 **({} if where.routed or config.dedicated else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
+                **(_ENCRYPTED if config.binlog_encryption else {}),
                 **({"mysql_ha_acknowledgement": config.acknowledgement} if config.acknowledgement else {}),
             },
             "children": {"mysql": group("db"), **{f"mysql_{job}": group(prefix) for job, prefix in jobs.items()}},

@@ -68,6 +68,8 @@ def _gate() -> Iterator[Step]:
         yield Step(DEPLOYMENT, ("demo",), "", platform, lab)
         if platform in (DEFAULT, SID_84, SID_80):
             yield Step("Release gate", ("managed", "drills", "GATE=1"), "", platform, lab)
+    encrypted = (*PLATFORMS[SID_84], "LAB_HAPROXY=yes", "LAB_BINLOG_ENCRYPTION=yes")
+    yield Step("Release gate", ("managed", "drills", "GATE=1"), "", SID_84, encrypted)
 
 
 def _drills() -> Iterator[Step]:

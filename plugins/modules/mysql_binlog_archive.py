@@ -27,6 +27,8 @@ description:
     JSON update, column types from before MySQL 5.6) or if there is no disk space for the decoded rows. RV(rows) and the
     manifest then list the transaction and the reason, and the module issues a warning. The page on archives in the
     collection's documentation describes the format of C(rows.jsonl).
+  - An encrypted binlog is read with the host's keyring file, or else through the running server. The archived events
+    and rows are then encrypted too, and C(mysql-ha-decrypt FILE) prints them.
 options:
   gtids:
     description:

@@ -102,6 +102,7 @@ _ROUND_TRIPS = values.mappings("between", "rtt", between=values.list_of(values.l
 
 _WARNINGS = (
     *("accounts_bypass_fencing", "ca_expires", "certificate_expires", "compressed_binlog_read", "disk_space_low"),
+    *("binlog_key_unavailable", "binlog_recovery_unverified"),
     *("rows_differ", "tables_not_innodb", "tables_without_primary_key"),
     *("event_scheduler_off", "replace_cascades", "transactions_skipped"),
 )

@@ -64,7 +64,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "host": frozenset({"base", "durable_file"}),
     "server": frozenset({"base"}),
     "topology": frozenset({"base", "server"}),
-    "binlog": frozenset({"base", "durable_file"}),
+    "binlog": frozenset({"base", "durable_file", "server"}),
     "rows": frozenset({"base", "server"}),
     "housekeeping": _READING | {"config_file"},
     "certificates": _READING | {"config_file", "durable_file", "housekeeping"},

@@ -10,6 +10,9 @@ An archive is a directory (0700) with three files (0600):
 * ``manifest.json``: the requested GTIDs; the missing ones and why; each transaction's location, SHA-256 and tables; the
   SHA-256 of the whole file; and for the rows their count, SHA-256 and the transactions that could not be decoded.
 
+If a source file is encrypted, so are the first two (``log_file``). Sizes and checksums are those of their plain
+content.
+
 Format 1 archives have no ``rows.jsonl`` and remain valid.
 
 An archive is created atomically: it is built in a temporary directory, read back with the same reader, synced and
@@ -35,11 +38,12 @@ from typing import Any, Iterator, Mapping, Optional
 from ..durable_file import sync_directory
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet, Interval, Origin
-from . import archive_rows, events
+from . import archive_rows, events, log_file
 from .archive_rows import ROWS_NAME
 from .archive_rows import digest as _digest
 from .files import BinlogFile, Ending, membership
 from .index import Candidate, FileSelection, choose_files, read_index
+from .log_keys import Key
 from .transactions import Transaction
 
 FORMAT = 2
@@ -618,9 +622,10 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
     partial = ""
     try:
         partial = tempfile.mkdtemp(prefix=f".{name}{_PARTIAL}", dir=parent)
-        manifest = _write_log(partial, manifest, result)
+        key = log_file.key_for_copy(*{each.path for each in result.found})
+        manifest = _write_log(partial, manifest, result, key)
         _read_back(os.path.join(partial, LOG_NAME), manifest)
-        manifest = _write_rows(partial, manifest)
+        manifest = _write_rows(partial, manifest, key)
         with _new_file(os.path.join(partial, MANIFEST_NAME)) as stream:
             stream.write(json.dumps(manifest, indent=2, sort_keys=True).encode() + b"\n")
         sync_directory(partial)
@@ -638,12 +643,10 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
 
 
 @contextmanager
-def _new_file(path: str) -> Iterator[Any]:
+def _new_file(path: str, key: Optional[Key] = None) -> Iterator[Any]:
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
-    with os.fdopen(descriptor, "wb") as stream:
+    with os.fdopen(descriptor, "wb") as file, log_file.writing(file, key) as stream:
         yield stream
-        stream.flush()
-        os.fsync(stream.fileno())
 
 
 def _description(candidate: Candidate) -> bytes:
@@ -657,7 +660,7 @@ def _description(candidate: Candidate) -> bytes:
     return events.format_not_in_use(candidate.prelude.format_event)
 
 
-def _write_log(directory: str, manifest: dict[str, Any], result: Search) -> dict[str, Any]:
+def _write_log(directory: str, manifest: dict[str, Any], result: Search, key: Optional[Key]) -> dict[str, Any]:
     """Write the binlog file, and return the manifest with offsets and digests filled in."""
     candidates = {candidate.path: candidate for candidate in result.choice.candidates}
     whole = hashlib.sha256()
@@ -665,7 +668,7 @@ def _write_log(directory: str, manifest: dict[str, Any], result: Search) -> dict
     described: Optional[events.FormatDescription] = None
     filled: list[dict[str, Any]] = []
     entries = iter(manifest["transactions"])
-    with _new_file(os.path.join(directory, LOG_NAME)) as stream:
+    with _new_file(os.path.join(directory, LOG_NAME), key) as stream:
 
         def put(data: bytes) -> None:
             nonlocal position
@@ -715,7 +718,7 @@ def _read_back(path: str, manifest: Mapping[str, Any]) -> None:
         )
 
 
-def _write_rows(directory: str, manifest: dict[str, Any]) -> dict[str, Any]:
+def _write_rows(directory: str, manifest: dict[str, Any], key: Optional[Key]) -> dict[str, Any]:
     """Decode the rows from the archived binlog file, and return the manifest with the outcome.
 
     The rows may use only the remaining disk space, not the reserve: the raw events are the authoritative copy.
@@ -723,7 +726,7 @@ def _write_rows(directory: str, manifest: dict[str, Any]) -> dict[str, Any]:
     transactions = manifest["transactions"]
     path = os.path.join(directory, ROWS_NAME)
     limit = _free_bytes(directory) - RESERVE - _MAX_MANIFEST_SIZE - 4096 * len(transactions)
-    with BinlogFile.open(os.path.join(directory, LOG_NAME)) as log, _new_file(path) as stream:
+    with BinlogFile.open(os.path.join(directory, LOG_NAME)) as log, _new_file(path, key) as stream:
         written, lines = archive_rows.write(stream, log, transactions, limit=limit)
     mismatch = archive_rows.verify(path, written)
     if mismatch:

@@ -14,7 +14,7 @@ import os
 from typing import Any, BinaryIO, Iterator, Mapping, Sequence
 
 from ..errors import HaError
-from . import events
+from . import events, log_file
 from .changes import all_changes, changes
 from .files import BinlogFile
 from .rows import Decoder, LoggedStatement
@@ -120,10 +120,10 @@ def write(
 
 
 def digest(path: str) -> tuple[str, int]:
-    """Return a file's SHA-256 and size."""
+    """Return the SHA-256 and size of a file's plain content."""
     found = hashlib.sha256()
     size = 0
-    with open(path, "rb") as stream:
+    with log_file.reading(path) as stream:
         while True:
             piece = stream.read(1 << 20)
             if not piece:
@@ -136,7 +136,7 @@ def verify(path: str, written: Written) -> str:
     """Verify the written file by reading it back. Return the mismatch, or an empty string if there is none."""
     counts = {True: 0, False: 0}
     try:
-        with open(path, "rb") as stream:
+        with log_file.reading(path) as stream:
             for line in stream:
                 counts[json.loads(line)["kind"] == ROW] += 1
     except (ValueError, KeyError, TypeError) as error:
@@ -160,7 +160,7 @@ def objects(directory: str, manifest: Mapping[str, Any], log_name: str) -> Itera
         return
     path = os.path.join(directory, ROWS_NAME)
     try:
-        with open(path, "rb") as stream:
+        with log_file.reading(path) as stream:
             for line in stream:
                 yield _object(line)
     except (OSError, ValueError) as error:

@@ -11,7 +11,7 @@ file's end later decides what may be truncated, so it is exact:
 * ``damaged``: an event is corrupt and *valid events follow it*. A crash cannot cause that. The file must not be
   truncated.
 
-Relay logs have the same format and use the same reader.
+Relay logs have the same format and use the same reader. Encrypted files are decrypted as they are read.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ import io
 import os
 import re
 import zlib
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from typing import Any, BinaryIO, Callable, Generator, Iterator, NamedTuple, Optional, Union
 
 from ..errors import HaError
 from ..gtid import GtidSet
-from . import events
+from . import events, log_file, served_log
 from .events import (
     CHECKSUM_LENGTH,
     CONTROL_KINDS,
@@ -147,6 +147,26 @@ def unreadable(path: str, error: OSError) -> HaError:
     )
 
 
+@contextmanager
+def open_content(path: str) -> Iterator[BinaryIO]:
+    """Open a file's plain content. An encrypted binlog whose key is unavailable is read through its running server.
+
+    :raises HaError: ``binlog_unreadable``, ``binlog_encrypted``.
+    """
+    with ExitStack() as stack:
+        try:
+            try:
+                stream = stack.enter_context(log_file.reading(path))
+            except HaError:
+                served = served_log.find(path)
+                if served is None:
+                    raise
+                stream = log_file.as_stream(stack.enter_context(closing(served)))
+        except OSError as error:
+            raise unreadable(path, error) from error
+        yield stream
+
+
 class BinlogFile:
     """A binlog file that is open for reading.
 
@@ -169,11 +189,7 @@ class BinlogFile:
     @contextmanager
     def open(cls, path: str) -> Iterator[BinlogFile]:
         """Open the file as a context manager. I/O errors are raised as ``binlog_unreadable``."""
-        with ExitStack() as stack:
-            try:
-                stream = stack.enter_context(open(path, "rb", buffering=_CHUNK))
-            except OSError as error:
-                raise unreadable(path, error) from error
+        with open_content(path) as stream:
             yield cls(path, stream)
 
     def _read(self, length: int) -> bytes:
@@ -201,7 +217,7 @@ class BinlogFile:
                 "binlog_encrypted",
                 f"cannot read {self.path}: it is encrypted (binlog_encryption=ON)",
                 evidence={"path": self.path},
-                next_step="Read it through its server: mysqlbinlog --read-from-remote-server, with mysqld running.",
+                next_step="Decrypt it on the host that wrote it, with mysql-ha-decrypt.",
             )
         if magic != MAGIC[: len(magic)] or (len(magic) < len(MAGIC) and len(magic) < self._size):
             raise HaError(

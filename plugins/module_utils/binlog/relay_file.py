@@ -4,13 +4,13 @@
 from __future__ import annotations
 
 import io
-import os
 import zlib
 from typing import NamedTuple, Optional
 
 from . import events
 from .events import CHECKSUM_LENGTH, CONTROL_KINDS, CRC32_RESIDUE, GTID_KINDS, HEADER_LENGTH, MAGIC, Gtid, Header, Kind
 from .files import BinlogFile
+from .log_file import StoredLog
 
 CHUNK = 1 << 20
 _SMALL_EVENT = 1024
@@ -29,16 +29,17 @@ class Event(NamedTuple):
 class RelayFile:
     """An open file. ``trailer`` is the length of its checksums. All methods raise ``OSError``."""
 
-    def __init__(self, handle: int) -> None:
-        self._handle = handle
+    def __init__(self, handle: int, path: str) -> None:
+        """:raises HaError: ``binlog_encrypted``."""
+        self.stored = StoredLog(handle, path)
         self._buffer, self._base = b"", 0
-        self.size = os.fstat(handle).st_size
+        self.size = self.stored.size
         self.trailer = CHECKSUM_LENGTH
 
     def window(self, offset: int, length: int = _SMALL_EVENT) -> tuple[bytes, int]:
         """Return a buffer that has these bytes, as far as they exist, and their position in it."""
         if offset < self._base or min(offset + length, self.size) > self._base + len(self._buffer):
-            self._buffer, self._base = os.pread(self._handle, max(length, CHUNK), offset), offset
+            self._buffer, self._base = self.stored.read(offset, max(length, CHUNK)), offset
         return self._buffer, offset - self._base
 
     def read(self, offset: int, length: int) -> bytes:
@@ -79,7 +80,7 @@ class RelayFile:
     def never_reached(self, end: int) -> bool:
         """Return whether the file ends before ``end``, or has only zeros from the checksum that ends there."""
         return end > self.size or not any(
-            self.read(base, CHUNK).strip(b"\0") for base in range(end - CHECKSUM_LENGTH, self.size, CHUNK)
+            self.stored.read_stored(base, CHUNK).strip(b"\0") for base in range(end - CHECKSUM_LENGTH, self.size, CHUNK)
         )
 
     def is_torn_event(self, offset: int) -> bool:

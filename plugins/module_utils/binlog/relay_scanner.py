@@ -13,7 +13,7 @@ from typing import Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
 from . import events
-from .events import CONTROL_KINDS, ENCRYPTED_MAGIC, GTID_KINDS, MAGIC, Flag, Gtid, Kind, Rotate, malformed
+from .events import CONTROL_KINDS, GTID_KINDS, MAGIC, Flag, Gtid, Kind, Rotate, malformed
 from .relay_file import CHUNK, Event, RelayFile
 from .relay_parts import Begin, Head, Hole, Piece, Run, Scan, between
 from .relay_verifier import Verifier
@@ -35,7 +35,7 @@ def scan(paths: Sequence[str], skip: GtidSet = EMPTY) -> Scan:
     """Read the files, oldest first.
 
     :param skip: executed transactions. The beginning of a large file is not read if it has only these.
-    :raises HaError: ``binlog_event_malformed``: a file is encrypted, or has transactions without GTIDs or lengths.
+    :raises HaError: ``binlog_encrypted``; ``binlog_event_malformed``: a transaction has no GTID or no length.
     :raises OSError:
     """
     scanner = _Scanner(skip)
@@ -66,7 +66,7 @@ class _Scanner:
             self._add_hole(0, "is missing")
             return
         try:
-            file = RelayFile(handle)
+            file = RelayFile(handle, path)
             self.found.sizes.append(file.size)
             # A repair leaves only the magic number of a file that it empties.
             if newest or file.read(0, len(MAGIC) + 1) != MAGIC:
@@ -78,8 +78,6 @@ class _Scanner:
     def _read_head(self, file: RelayFile) -> int:
         """Read this server's own first two events. mysqld syncs them before it uses a file, so they cannot tear."""
         magic = file.read(0, len(MAGIC))
-        if magic == ENCRYPTED_MAGIC:
-            raise malformed(self._path, "it is encrypted (binlog_encryption=ON)")
         first = file.event(len(MAGIC))
         if magic == MAGIC and first is not None and first.header.kind == Kind.FORMAT_DESCRIPTION:
             file.trailer = events.decode_format_description(first.data).trailer

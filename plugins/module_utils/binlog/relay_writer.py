@@ -12,7 +12,7 @@ import errno
 from typing import Iterable, Iterator, Sequence
 
 from ..gtid import GtidSet
-from . import events
+from . import events, log_file
 from .events import CHECKSUM_LENGTH, HEADER, HEADER_LENGTH, MAGIC, ChecksumAlgorithm, Flag, Kind, Rotate
 from .relay_file import CHUNK
 from .relay_parts import Run
@@ -50,12 +50,13 @@ def copy(description: bytes, received: GtidSet, runs: Iterable[Run], paths: Sequ
             yield from read_range(paths[piece.file], piece.start, piece.end)
 
 
-def read_range(path: str, start: int, end: int) -> Iterator[bytes]:
+def read_range(path: str, start: int, end: int, *, as_stored: bool = False) -> Iterator[bytes]:
     """Yield a part of a file in chunks.
 
+    :param as_stored: do not decrypt it, and count an encryption header in the offsets.
     :raises OSError:
     """
-    with open(path, "rb") as stream:
+    with open(path, "rb") if as_stored else log_file.reading(path) as stream:
         stream.seek(start)
         while start < end:
             chunk = stream.read(min(CHUNK, end - start))

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import io
 import socket
-from typing import Callable, Iterator, Optional
+from typing import Iterator, Optional
 
 from ..errors import HaError
 from . import events, stream_protocol
@@ -24,7 +24,7 @@ def read_events(connection: socket.socket, name: str) -> Iterator[tuple[int, Con
         # For server_id 0, the server ends the stream at the end of its last file.
         connection.sendall(stream_protocol.dump(name, 4, 0))
         with connection.makefile("rb", 1 << 16) as stream:
-            while (packet := _read_packet(stream.read))[0] == stream_protocol.OK:
+            while (packet := stream_protocol.read_packet(stream.read))[0] == stream_protocol.OK:
                 header = events.decode_header(packet[1 : 1 + HEADER_LENGTH])
                 if header.kind == Kind.FORMAT_DESCRIPTION:
                     if form:
@@ -45,14 +45,3 @@ def read_events(connection: socket.socket, name: str) -> Iterator[tuple[int, Con
         raise HaError(
             "binlog_not_sent", f"cannot read {name} from the server: {error}", next_step="See the server's error log."
         ) from error
-
-
-def _read_packet(read: Callable[[int], bytes]) -> bytes:
-    parts, length = [], stream_protocol.LARGEST
-    while length == stream_protocol.LARGEST:
-        head = read(4)
-        length = int.from_bytes(head[:3], "little")
-        parts.append(read(length))
-        if len(head) < 4 or len(parts[-1]) < length:
-            raise ConnectionError("the connection was lost")
-    return b"".join(parts)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import struct
+from typing import Callable
 
 from ..gtid import GtidSet
 from .events import Cursor, decode_gtid_set, encode_gtid_set
@@ -82,3 +83,15 @@ def failure(packet: bytes) -> tuple[int, str]:
     if text[:1] == b"#":
         text = text[6:]
     return int.from_bytes(packet[1:3], "little"), text.decode("utf-8", "replace")
+
+
+def read_packet(read: Callable[[int], bytes]) -> bytes:
+    """Return the next packet with its continuations. Raises ``ConnectionError``."""
+    parts, length = [], LARGEST
+    while length == LARGEST:
+        head = read(4)
+        length = int.from_bytes(head[:3], "little")
+        parts.append(read(length))
+        if len(head) < 4 or len(parts[-1]) < length:
+            raise ConnectionError("the connection was lost")
+    return b"".join(parts)

@@ -10,9 +10,12 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
+from ..binlog import log_file
+from ..binlog.index import read_index
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Reason
+from ..replication import repoint
 from ..server.session import Session
 from ..server.state import ServerState, TermRow
 from ..topology.lineage import abandoned
@@ -91,6 +94,30 @@ def _continued_alone(own: Optional[TermRow], new_primary: NewPrimary) -> list[Re
     ]
 
 
+def apply_if_unreadable(
+    errant: Errant, state: ServerState, found: Replica, session: Session, paths: ServerPaths, *, stall: float
+) -> bool:
+    """Apply relay logs that only mysqld can decrypt, and return whether it did. The receiver must be stopped.
+
+    mysqld sends no relay log, so their errant transactions can be archived only from its binlog.
+    """
+    if not errant.unapplied or is_registered(state, found) or (state.applier and state.applier.delay):
+        return False
+    try:
+        if not log_file.lacks_key(*read_index(_relay_log_index(session), paths.data_directory)):
+            return False
+    except (HaError, OSError):
+        return False  # archiving reports it, after the proof was checked
+    repoint.start_applier(session, within=STATEMENT_WITHIN)
+    repoint.wait_executed(session, within=STATEMENT_WITHIN, stall=stall)
+    repoint.stop_applier(session, within=stall)
+    return True
+
+
+def _relay_log_index(session: Session) -> str:
+    return str(session.one("SELECT @@GLOBAL.relay_log_index AS path", within=STATEMENT_WITHIN)["path"])
+
+
 def archive(
     errant: Errant, session: Session, paths: ServerPaths, archive_settings: ArchiveSettings, *, now: float, apply: bool
 ) -> str:
@@ -102,8 +129,7 @@ def archive(
     if errant.applied:
         directories += _archive_applied(errant.applied, paths, archive_settings, now, apply)
     if errant.unapplied:
-        index = session.one("SELECT @@GLOBAL.relay_log_index AS path", within=STATEMENT_WITHIN)["path"]
-        relay_logs = ServerPaths(paths.data_directory, str(index))
+        relay_logs = ServerPaths(paths.data_directory, _relay_log_index(session))
         directories.append(archive_transactions(errant.unapplied, relay_logs, archive_settings, now=now, apply=apply))
     return ", ".join(directories)
 

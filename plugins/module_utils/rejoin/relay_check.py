@@ -14,7 +14,7 @@ import os
 from typing import Callable, Iterable
 
 from .. import relay_log_report
-from ..binlog import relay_index, relay_scanner, relay_writer, tail
+from ..binlog import log_file, relay_index, relay_scanner, relay_writer, tail
 from ..binlog.archive import server_uuid
 from ..binlog.events import MAGIC, malformed
 from ..binlog.files import BinlogFile
@@ -176,9 +176,8 @@ def _save(records: str, index: RelayIndex, scan: Scan, repair: Repair, descripti
             size += scan.sizes[file] - kept
     if repair.withheld:
         files[WITHHELD] = relay_writer.copy(description, EMPTY, repair.withheld, paths)
-    return relay_store.save(
-        records, relay_store.DAMAGED if repair.damage else relay_store.REPAIRED, files, size, now=now
-    )
+    kind = relay_store.DAMAGED if repair.damage else relay_store.REPAIRED
+    return relay_store.save(records, kind, files, size, now=now, key=log_file.key_for_copy(*paths))
 
 
 def _repair(index: RelayIndex, scan: Scan, repair: Repair, description: bytes) -> None:
@@ -191,8 +190,9 @@ def _repair(index: RelayIndex, scan: Scan, repair: Repair, description: bytes) -
         previous = repair.received - union(run.gtids for run in repair.moved)
         contents += [relay_writer.copy(description, previous, repair.moved, paths), seal]
     added = dict(enumerate(contents, index.numbers[-1] + 1))
+    key = next(filter(None, map(log_file.key_of, reversed(paths))), None)
     for number, content in added.items():
-        relay_store.write(index.file(number), content, owner)
+        relay_store.write(index.file(number), content, owner, key)
         reach("relay_add:after")
     relay_store.write(index.path, [index.render(*added)], owner)
     reach("relay_index:after")

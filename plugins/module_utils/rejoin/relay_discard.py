@@ -6,6 +6,7 @@ from __future__ import annotations
 import os
 from typing import Iterable
 
+from ..binlog import log_file
 from ..binlog.index import read_index
 from ..binlog.relay_writer import read_range
 from ..errors import HaError
@@ -48,6 +49,7 @@ class Discard:
         self._settings = settings
         self._now = now
         self._saved: dict[str, int] = {}
+        self._as_stored = False
         self.directory = ""
 
     def prepare(self, replica: Session, primary: Session) -> None:
@@ -78,18 +80,22 @@ class Discard:
         index = self._settings.relay_log_index or str(replica.one(_INDEX, within=WITHIN)["path"])
         records = self._settings.records
         try:
-            paths = filter(os.path.exists, read_index(index, self._settings.paths.data_directory))
-            ranges = [(path, self._saved.get(path, 0), os.path.getsize(path)) for path in paths]
+            paths = list(filter(os.path.exists, read_index(index, self._settings.paths.data_directory)))
+            if not self.directory:
+                self._as_stored = log_file.lacks_key(*paths)
+            size_of = os.path.getsize if self._as_stored else log_file.size_of
+            key = None if self._as_stored else log_file.key_for_copy(*paths)
+            ranges = [(path, self._saved.get(path, 0), size_of(path)) for path in paths]
             files = {
-                relay_store.name_part(path, start): read_range(path, start, end)
+                relay_store.name_part(path, start): read_range(path, start, end, as_stored=self._as_stored)
                 for path, start, end in ranges
                 if start < end
             }
             if self.directory:
-                relay_store.add(self.directory, files)
+                relay_store.add(self.directory, files, key)
             else:
                 size = sum(end for _path, _start, end in ranges)
-                self.directory = relay_store.save(records, relay_store.DISCARDED, files, size, now=self._now)
+                self.directory = relay_store.save(records, relay_store.DISCARDED, files, size, now=self._now, key=key)
                 relay_store.prune(self.directory)
         except OSError as error:
             raise _kept(replica, f"they cannot be saved: {error}", f"Free disk space for {records}.") from error

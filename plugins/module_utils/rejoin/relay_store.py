@@ -13,7 +13,9 @@ import time
 from typing import Iterable, Mapping, Optional
 
 from .. import durable_file
+from ..binlog import log_file
 from ..binlog.archive import RESERVE
+from ..binlog.log_keys import Key
 
 DIRECTORY = "relay-logs"
 """Below the directory of the rejoin records."""
@@ -22,10 +24,11 @@ KEPT = 5
 """Copies kept of each kind, so that routine repairs do not displace one with unapplied transactions."""
 
 
-def write(path: str, chunks: Iterable[bytes], like: Optional[os.stat_result] = None) -> None:
+def write(path: str, chunks: Iterable[bytes], like: Optional[os.stat_result] = None, key: Optional[Key] = None) -> None:
     """Create or replace a file atomically.
 
     :param like: the file or directory whose owner it gets; by default it is private.
+    :param key: encrypts it.
     """
     directory = os.path.dirname(path)
     temporary = os.path.join(directory, "lossless-relay-log.new")
@@ -36,9 +39,8 @@ def write(path: str, chunks: Iterable[bytes], like: Optional[os.stat_result] = N
             if like is not None:
                 os.fchown(stream.fileno(), like.st_uid, like.st_gid)
                 os.fchmod(stream.fileno(), stat.S_IMODE(like.st_mode) & 0o640)
-            stream.writelines(chunks)
-            stream.flush()
-            os.fsync(stream.fileno())
+            with log_file.writing(stream, key) as content:
+                content.writelines(chunks)
         os.rename(temporary, path)
     except OSError:
         with contextlib.suppress(OSError):
@@ -47,7 +49,9 @@ def write(path: str, chunks: Iterable[bytes], like: Optional[os.stat_result] = N
     durable_file.sync_directory(directory)
 
 
-def save(records: str, kind: str, files: Mapping[str, Iterable[bytes]], size: int, *, now: float) -> str:
+def save(
+    records: str, kind: str, files: Mapping[str, Iterable[bytes]], size: int, *, now: float, key: Optional[Key]
+) -> str:
     """Write the files, of about ``size`` bytes together, to a new directory, and return its path."""
     parent = os.path.join(records, DIRECTORY)
     durable_file.make_directory(parent)
@@ -55,7 +59,7 @@ def save(records: str, kind: str, files: Mapping[str, Iterable[bytes]], size: in
         raise OSError(errno.ENOSPC, f"no space for a copy of {size} bytes", parent)
     directory = tempfile.mkdtemp(prefix=time.strftime(f"{kind}-%Y%m%dT%H%M%SZ-", time.gmtime(now)), dir=parent)
     try:
-        add(directory, files)
+        add(directory, files, key)
         durable_file.sync_directory(parent)
     except OSError:
         shutil.rmtree(directory, ignore_errors=True)
@@ -63,10 +67,10 @@ def save(records: str, kind: str, files: Mapping[str, Iterable[bytes]], size: in
     return directory
 
 
-def add(directory: str, files: Mapping[str, Iterable[bytes]]) -> None:
+def add(directory: str, files: Mapping[str, Iterable[bytes]], key: Optional[Key]) -> None:
     """Write files to a directory that ``save`` has created."""
     for name, chunks in files.items():
-        write(os.path.join(directory, name), chunks)
+        write(os.path.join(directory, name), chunks, key=key)
 
 
 def name_part(path: str, start: int) -> str:

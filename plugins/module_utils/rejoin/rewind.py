@@ -20,7 +20,7 @@ from contextlib import contextmanager
 from typing import BinaryIO, Callable, Iterator
 
 from .. import durable_file
-from ..binlog import archive
+from ..binlog import archive, log_file
 from ..errors import HaError
 from ..gtid import GtidSet
 from . import record
@@ -68,7 +68,7 @@ def rewind(
         reach("archive:before")
         archived = archive_transactions(plan.surplus, paths, archive_settings, now=now)
         reach("archive:after")
-        size = os.path.getsize(plan.path)
+        size = log_file.size_of(plan.path)
         name = f"{own_uuid}-{os.path.basename(plan.path)}-{plan.offset}.cut"
         kept = os.path.join(archive_settings.records, name)
         digest = save_bytes(plan.path, plan.offset, size, kept)
@@ -143,7 +143,7 @@ def save_binlog_tail(paths: ServerPaths, records: str, own_uuid: str, log: Calla
     :raises HaError: as ``save_bytes``.
     """
     path = last_file(paths)
-    size = os.path.getsize(path)
+    size = log_file.size_of(path)
     begin = max(0, size - MAX_SAVED_BYTES)
     name = f"{own_uuid or 'unknown'}-{os.path.basename(path)}-{begin}-{size}.kept"
     target = os.path.join(records, name)
@@ -165,12 +165,11 @@ def save_bytes(path: str, begin: int, end: int, target: str) -> str:
         free = shutil.disk_usage(os.path.dirname(target)).free
         if free < end - begin + archive.RESERVE:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), target)
-        with open(path, "rb") as source, open(partial, "wb", opener=_open_private) as made:
-            digest = _copy(source, made, begin, end)
-            made.flush()
-            os.fsync(made.fileno())
-        with open(partial, "rb") as made:
-            if _sha256(made) != digest or os.path.getsize(path) != end:
+        key = log_file.key_for_copy(path)
+        with open(partial, "wb", opener=_open_private) as file, log_file.writing(file, key) as made:
+            digest = _copy(path, made, begin, end)
+        with log_file.reading(partial) as made:
+            if _sha256(made) != digest or log_file.size_of(path) != end:
                 raise _changed_error(path)
         os.rename(partial, target)
         durable_file.sync_directory(os.path.dirname(target))
@@ -188,17 +187,18 @@ def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
 
 
-def _copy(source: BinaryIO, target: BinaryIO, begin: int, end: int) -> str:
+def _copy(path: str, target: BinaryIO, begin: int, end: int) -> str:
     digest = hashlib.sha256()
-    source.seek(begin)
-    left = end - begin
-    while left:
-        chunk = source.read(min(_CHUNK, left))
-        if not chunk:
-            raise _changed_error(source.name)
-        digest.update(chunk)
-        target.write(chunk)
-        left -= len(chunk)
+    with log_file.reading(path) as source:
+        source.seek(begin)
+        left = end - begin
+        while left:
+            chunk = source.read(min(_CHUNK, left))
+            if not chunk:
+                raise _changed_error(path)
+            digest.update(chunk)
+            target.write(chunk)
+            left -= len(chunk)
     return digest.hexdigest()
 
 
@@ -212,7 +212,7 @@ def _sha256(stream: BinaryIO) -> str:
 
 
 def truncate(path: str, offset: int, size: int) -> None:
-    """Truncate a file at ``offset`` and sync it.
+    """Truncate a log at ``offset`` and sync it. Neither that nor ``size`` counts an encryption header.
 
     :param size: the size that the file must have before truncation.
     :raises HaError: ``log_changed``, ``cut_failed``.
@@ -220,9 +220,9 @@ def truncate(path: str, offset: int, size: int) -> None:
     try:
         handle = os.open(path, os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW)
         try:
-            if os.fstat(handle).st_size != size:
+            if log_file.content_size(handle) != size:
                 raise _changed_error(path)
-            os.ftruncate(handle, offset)
+            os.ftruncate(handle, log_file.header_size(handle) + offset)
             os.fsync(handle)
         finally:
             os.close(handle)

@@ -18,7 +18,7 @@ import dataclasses
 import functools
 from typing import Any, Callable, Optional, Sequence
 
-from ..binlog import archive
+from ..binlog import archive, log_file
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
@@ -194,7 +194,13 @@ class Rejoin:
     # --- mysqld is stopped -------------------------------------------------------------------------------------------
     def _rejoin_stopped(self, new_primary: NewPrimary) -> Result:
         paths = self._request.paths
-        if stopped_server.shut_down_cleanly(paths) is not False:
+        try:
+            clean = stopped_server.shut_down_cleanly(paths)
+        except HaError as error:
+            if error.code != log_file.NO_KEY or self._request.way == REWIND:
+                raise
+            return self._start_needed(new_primary, (f"{error.message}: it is read once mysqld runs",))
+        if clean is not False:
             return self._start_needed(new_primary, ("mysqld shut down cleanly: there is nothing to rewind",))
         stopped = stopped_server.read(paths, new_primary.executed)
         way = self._proof_check(stopped.server_uuid, new_primary).plan_rewind(stopped)
@@ -262,6 +268,9 @@ class Rejoin:
             )
         if state.receiver is not None and not errant.is_registered(state, found) and not self._check_only:
             state = self._stop_replication(state)
+            session, left = self._pool.session(state.name), errant.find(state, new_primary)
+            if errant.apply_if_unreadable(left, state, found, session, self._request.paths, stall=self._means.stall):
+                state = read_state(session, within=STATEMENT_WITHIN)
         return self._handle_errant(state, found, check, finding)
 
     def _rejoin_without_errant(self, state: ServerState, found: Replica, new_primary: NewPrimary) -> Result:
@@ -379,6 +388,7 @@ def _may_be_acknowledged(name: str, extra: GtidSet, archived: str, why: tuple[Re
             "archive": archived,
             "reasons": [reason.as_result() for reason in why],
         },
-        next_step=f"This may be data loss. Review the rows in {archived or 'its binlogs'} with the data's owners. To"
-        " accept the loss, pass the GTID set in given_up (playbook: -e mysql_ha_given_up=GTIDS) and run again.",
+        next_step=f"This may be data loss. Review the rows in {archived or 'its binlogs'} with the data's owners"
+        " (mysql-ha-decrypt FILE prints encrypted ones). To accept the loss, pass the GTID set in given_up (playbook:"
+        " -e mysql_ha_given_up=GTIDS) and run again.",
     )

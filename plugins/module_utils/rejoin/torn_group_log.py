@@ -19,6 +19,8 @@ from . import relay_check, stopped_server, torn_binlog
 from .config import Config
 
 _CHANNEL = "group_replication_applier"
+_CHANCE_ZEROS = 3
+"""So many zero bytes at the end of an encrypted file may be data."""
 _MAY_END_TRANSACTION = CONTROL_KINDS | {Kind.XID, Kind.XA_PREPARE, Kind.QUERY, Kind.TRANSACTION_PAYLOAD}
 
 
@@ -33,7 +35,7 @@ def truncate_torn_tail(settings: Config, log: Callable[[str], None]) -> None:
     try:
         for path in relay_index.read(f"{stem}-{_CHANNEL}{extension}", settings.paths.data_directory).files[-1:]:
             with open(path, "rb") as stream:
-                file = RelayFile(stream.fileno())
+                file = RelayFile(stream.fileno(), path)
                 whole = _whole_length(file)
             if len(MAGIC) < whole < file.size:
                 torn_binlog.cut(path, whole, file.size, settings.paths, settings.records, log)
@@ -47,9 +49,11 @@ def _whole_length(file: RelayFile) -> int:
     written = _before_zeros(file)
     offset = _late_transaction(file, written)
     begun, previous = offset, int(Kind.STOP)
-    while offset + HEADER_LENGTH <= file.size:
+    # Zeros in an encrypted file decrypt to random bytes, which the applier must not take for an event.
+    end = min(file.size, written + _CHANCE_ZEROS) if file.stored.key else file.size
+    while offset + HEADER_LENGTH <= end:
         kind, length = KIND_AND_LENGTH.unpack_from(*file.window(offset))
-        if not HEADER_LENGTH <= length <= file.size - offset:
+        if not HEADER_LENGTH <= length <= end - offset:
             break
         if kind in GTID_KINDS:
             begun = offset
@@ -82,7 +86,7 @@ def _late_transaction(file: RelayFile, written: int) -> int:
 
 def _before_zeros(file: RelayFile) -> int:
     for start in reversed(range(0, file.size, CHUNK)):
-        if data := file.read(start, CHUNK).rstrip(b"\0"):
+        if data := file.stored.read_stored(start, CHUNK).rstrip(b"\0"):
             return start + len(data)
     return 0
 

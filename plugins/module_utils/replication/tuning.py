@@ -22,7 +22,14 @@ from ..server.state import ON, Member
 from . import repoint
 
 WORKERS, COMPRESSION = "replica_parallel_workers", "binlog_transaction_compression"
-ONLINE = (WORKERS, COMPRESSION, "innodb_io_capacity_max", "innodb_io_capacity", "max_binlog_size")
+ONLINE = (
+    WORKERS,
+    COMPRESSION,
+    "innodb_io_capacity_max",
+    "innodb_io_capacity",
+    "max_binlog_size",
+    "source_verify_checksum",
+)
 LOCAL = "this server"
 _WITHIN, _STALLED_AFTER = 30.0, 60.0
 _PERSISTED = "SELECT LOWER(VARIABLE_NAME) AS name FROM performance_schema.persisted_variables"

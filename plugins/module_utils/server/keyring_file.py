@@ -11,7 +11,9 @@ from __future__ import annotations
 
 import argparse
 import array
+import contextlib
 import fcntl
+import glob
 import json
 import os
 import platform
@@ -29,6 +31,7 @@ _COPY = ".backup"
 _SPACE_FLAGS = slice(54, 58)
 """The place of a tablespace's flags in its first page."""
 _ENCRYPTED = 1 << 13
+_ENCRYPTED_LOG = b"\xfdbin"
 
 
 def make_synchronous(path: str) -> bool:
@@ -80,7 +83,7 @@ def set_harmful_copy_aside(path: str) -> str:
 def problem(path: str, datadir: str) -> str:
     """Return why mysqld must not start with this keyring file, and the fix; empty if it may."""
     keys = _count_keys(path + _COPY) or _count_keys(path)
-    encrypted = _encrypted_tablespace(datadir) if keys == 0 else ""
+    encrypted = (_encrypted_tablespace(datadir) or _encrypted_log(datadir)) if keys == 0 else ""
     if keys is not None and not encrypted:
         return ""
     return (
@@ -99,6 +102,14 @@ def _encrypted_tablespace(datadir: str) -> str:
                         return os.path.join(directory, name)
             except FileNotFoundError:
                 continue
+    return ""
+
+
+def _encrypted_log(datadir: str) -> str:
+    for path in sorted(glob.glob(os.path.join(glob.escape(datadir), f"*.{'[0-9]' * 6}*"))):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError), open(path, "rb", buffering=0) as file:
+            if file.read(len(_ENCRYPTED_LOG)) == _ENCRYPTED_LOG:
+                return path
     return ""
 
 

@@ -49,7 +49,8 @@ class Withdrawal:
     @property
     def next_step(self) -> str:
         return (
-            "Review the rows with the data's owners, and enter what is needed again on the primary. Then accept the"
+            "Review the rows with the data's owners (mysql-ha-decrypt FILE prints encrypted ones), and enter what is"
+            " needed again on the primary. Then accept the"
             f" loss, which overwrites {self.member}: {rejoin_command(self.member)} -e mysql_ha_given_up={self.gtids}"
         )
 

@@ -6,8 +6,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Callable, Iterator, NamedTuple, Optional, Sequence, Union
 
+from ...binlog import log_file
 from ...binlog.events import CONTROL_KINDS, Gtid, Kind, format_has_checksums
-from ...binlog.files import BinlogFile
+from ...binlog.files import BinlogFile, unreadable
 from ...binlog.transactions import Transaction
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
@@ -70,10 +71,13 @@ class Reader:
             with BinlogFile.open(path) as file:
                 yield file.prelude().previous_gtids or EMPTY
                 yield from self._transactions(file, _description(file))
+        except OSError as error:
+            self._unfinished = None
+            yield Flaw(path, unreadable(path, error).message)
         except HaError as error:
             self._unfinished = None
             encrypted = error.code == "binlog_encrypted"
-            yield Flaw(path, "encrypted, so only its own mysqld can read it" if encrypted else error.message)
+            yield Flaw(path, "encrypted, and its key is not available" if encrypted else error.message)
 
     def _transactions(self, file: BinlogFile, description: bytes) -> Iterator[Item]:
         # Group Replication's relay log has no checksums, and not all of its declared lengths are right.
@@ -87,7 +91,7 @@ class Reader:
                 self._unfinished = None
                 yield Flaw(file.path, f"damaged at offset {ending.stopped_at}")
                 begin = file.next_transaction(ending.stopped_at + 1) if description else None
-            elif ending.how == "torn" and any(piece.strip(b"\0") for piece in file.raw(ending.whole, ending.size)):
+            elif ending.how == "torn" and log_file.has_data_from(file.path, ending.whole):
                 last = self._unfinished
                 alone = last is not None and ending.size - ending.whole <= last.transaction.announced_length
                 gtids = last.gtid.as_set() if last and (alone or ending.stopped_at == ending.size) else EMPTY
