@@ -19,11 +19,12 @@ import json
 import socket
 import socketserver
 import ssl
+import struct
 import sys
 import threading
 import time
 from pathlib import Path
-from typing import Any, Callable, Mapping, Optional
+from typing import Any, Callable, Iterator, Mapping, Optional, Protocol
 
 from .errors import HaError
 
@@ -33,6 +34,7 @@ READ_S, WRITE_S, DRAIN_S = 5.0, 10.0, 1.0
 """Timeouts in seconds for reading the whole request, sending the reply, and draining an unread body."""
 DRAIN_LIMIT = 1 << 20
 BODY_LIMIT = 64 * 1024
+_NO_LOGIN = 2**32 - 1
 JSON = "application/json; charset=utf-8"
 
 HEADERS: Mapping[str, str] = {
@@ -62,7 +64,10 @@ LogFunction = Callable[[int, str], None]
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """An HTTP request. ``target``: the raw path and query. ``trusted``: it arrived through the Unix socket."""
+    """An HTTP request. ``target``: the raw path and query. ``trusted``: it arrived through the Unix socket.
+
+    ``peer``: the client's IP address, or its user on a Unix socket.
+    """
 
     method: str
     target: str
@@ -70,6 +75,7 @@ class Request:
     authorization: str = ""
     body: bytes = b""
     trusted: bool = False
+    peer: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -98,11 +104,27 @@ def check_token(authorization: str, token: str, what: str, next_step: str) -> No
 
     :raises HaError: ``token_missing``, ``token_wrong``.
     """
+    identify_token(authorization, {"": token}, what, next_step)
+
+
+def identify_token(authorization: str, tokens: Mapping[str, str], what: str, next_step: str) -> str:
+    """Return the name of the request's bearer token. Otherwise like ``check_token``."""
     scheme, _space, given = authorization.partition(" ")
     if scheme.lower() != "bearer" or not given.strip():
         raise HaError("token_missing", f"{what} requires the token", next_step=next_step)
-    if not hmac.compare_digest(given.strip().encode("utf-8", "replace"), token.encode("utf-8")):
+    sent = given.strip().encode("utf-8", "replace")
+    names = [name for name, token in tokens.items() if hmac.compare_digest(sent, token.encode("utf-8"))]
+    if not names:
         raise HaError("token_wrong", "the token does not match the configured token", next_step="Check the token file.")
+    return names[0]
+
+
+class Tls(Protocol):
+    """What a listener needs of an ``ssl.SSLContext``."""
+
+    def wrap_socket(
+        self, sock: socket.socket, *, server_side: bool, do_handshake_on_connect: bool
+    ) -> ssl.SSLSocket: ...
 
 
 @dataclasses.dataclass(frozen=True)
@@ -112,7 +134,7 @@ class Site:
     ``service_name``: names the service in internal errors. ``read_s``: timeout in seconds for reading a request.
 
     ``evict_slow``: when all threads are busy, close the oldest connection instead of refusing the new one. To a load
-    balancer, a refusal would mean that the server is down.
+    balancer, a refusal would mean that the server is down. A request that is being answered is never closed.
 
     ``tls``: serve HTTPS with this context.
     """
@@ -125,7 +147,7 @@ class Site:
     trusted: bool = False
     read_s: float = READ_S
     evict_slow: bool = False
-    tls: Optional[ssl.SSLContext] = None
+    tls: Optional[Tls] = None
 
 
 class _Deadline(io.RawIOBase):
@@ -167,7 +189,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             if len(self.raw_requestline) > 65536:
                 self._fail("request_too_large", "the request line is too long")
             elif self.parse_request():
-                self._reply(self.server.site.answer(self._request()))
+                request = self._request()
+                with self.server.protect(self.connection):
+                    reply = self.server.site.answer(request)
+                self._reply(reply)
         except HaError as error:
             self._reply(failure(error))
             self._drain()
@@ -184,7 +209,19 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             authorization=self.headers.get("Authorization", ""),
             body=self._body(),
             trusted=self.server.site.trusted,
+            peer=self._peer(),
         )
+
+    def _peer(self) -> str:
+        if self.connection.family != socket.AF_UNIX:
+            return str(self.client_address[0]).removeprefix("::ffff:")
+        pid, uid, _gid = struct.unpack("iII", self.connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+        # The kernel keeps the login user across sudo.
+        with contextlib.suppress(OSError, ValueError):
+            login = int(Path(f"/proc/{pid}/loginuid").read_bytes())
+            if login not in (uid, _NO_LOGIN):
+                return f"uid {uid} (login uid {login})"
+        return f"uid {uid}"
 
     def _body(self) -> bytes:
         if "Transfer-Encoding" in self.headers:
@@ -277,6 +314,17 @@ class BoundedServer(socketserver.ThreadingMixIn, socketserver.TCPServer):
             # The first read makes the handshake, in the request's thread and under its deadline.
             connection = self.site.tls.wrap_socket(connection, server_side=True, do_handshake_on_connect=False)
         return connection, address
+
+    @contextlib.contextmanager
+    def protect(self, connection: socket.socket) -> Iterator[None]:
+        """Exempt a connection from eviction. Closing it would free no thread, and lose the result of a change."""
+        with self._connections_lock:
+            self._connections.pop(connection, None)
+        try:
+            yield
+        finally:
+            with self._connections_lock:
+                self._connections[connection] = None
 
     def _evict_oldest(self) -> bool:
         """Shut down the oldest connection, and acquire its thread slot."""

@@ -26,12 +26,13 @@ except ImportError:
     HAS_CRYPTOGRAPHY = False
 
 CERTIFICATE, KEY, CLUSTERS = "ca.pem", "ca-key.pem", "clusters"
+_MANAGERS, _MANAGER_SUFFIX = "managers", "@lossless-mysql-ha"
 _CLOCK_SKEW = datetime.timedelta(hours=1)
 _LONGEST_REQUEST = 4096
 
 
-def cluster_file(directory: Path, cluster: str, suffix: str) -> Path:
-    return directory / CLUSTERS / (urllib.parse.quote(cluster, safe="") + suffix)
+def cluster_file(directory: Path, cluster: str, suffix: str, kind: str = CLUSTERS) -> Path:
+    return directory / kind / (urllib.parse.quote(cluster, safe="") + suffix)
 
 
 def refused(why: str) -> HaError:
@@ -46,7 +47,8 @@ def renew(directory: Path, cluster: str, name: str, now: datetime.datetime) -> s
     """
     if not HAS_CRYPTOGRAPHY:
         raise refused(f"{sys.executable} on the CA host lacks the package cryptography")
-    policy = json.loads(cluster_file(directory, cluster, ".json").read_bytes())
+    kind = _MANAGERS if name.endswith(_MANAGER_SUFFIX) else CLUSTERS
+    policy = json.loads(cluster_file(directory, cluster, ".json", kind).read_bytes())
     if "/" in name or name.partition("@")[0] not in policy["hosts"]:
         raise refused(f"{name!r} is not a host of that cluster")
     old, ca = (x509.load_pem_x509_certificate((directory / each).read_bytes()) for each in (f"{name}.pem", CERTIFICATE))

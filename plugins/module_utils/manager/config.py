@@ -22,6 +22,7 @@ from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import ACKNOWLEDGEMENTS, DELAYED, WITHDRAWN, Member
 from . import hook_template, verdict
+from .access import Https, parse_https, parse_tokens
 from .backup_hosts import BackupHost, registered
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
 from .readiness import WAKE_AFTER
@@ -117,8 +118,8 @@ class ClusterConfig:
 class Config:
     """The whole configuration.
 
-    ``token``: authorizes changes over HTTP; if empty, TCP is read-only. ``listen_socket``: the path of a Unix socket,
-    or empty.
+    ``token`` and the named ``tokens`` authorize changes; without any, TCP is read-only. ``listen_socket``: the path of
+    a Unix socket, or empty.
     """
 
     clusters: tuple[ClusterConfig, ...]
@@ -131,6 +132,8 @@ class Config:
     dry_run: bool = False
     recoveries_at_once: int = 4
     tick: float = 0.5
+    tokens: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    https: Optional[Https] = None
 
     def cluster(self, name: str) -> Optional[ClusterConfig]:
         return next((c for c in self.clusters if c.name == name), None)
@@ -144,6 +147,8 @@ _TOP_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "listen_socket": (str, "/run/lossless-mysql-ha-manager/manager.sock"),
     "token": (str, ""),
     "token_file": (str, ""),
+    "tokens": (dict, {}),
+    "https": (dict, {}),
     "state_directory": (str, STATE_DIRECTORY),
     "journal_directory": (str, JOURNAL_DIRECTORY),
     "dry_run": (bool, False),
@@ -254,12 +259,15 @@ def parse(text: str, path: str = PATH) -> Config:
         if cluster.name in [other.name for other in clusters]:
             raise document.invalid((*place, "name"), f"the cluster {cluster.name!r} is listed twice")
         clusters.append(cluster)
+    token = _secret(document, (), top, "token")
     return Config(
         clusters=tuple(clusters),
         listen_address=top["listen_address"],
         listen_port=top["listen_port"],
         listen_socket=top["listen_socket"],
-        token=_secret(document, (), top, "token"),
+        token=token,
+        tokens=parse_tokens(document, top["tokens"], token),
+        https=parse_https(document, top),
         state_directory=top["state_directory"],
         journal_directory=top["journal_directory"],
         dry_run=top["dry_run"],

@@ -22,7 +22,7 @@ from .config import Config
 from .failover_connections import FailoverConnections
 from .history import History
 from .proxies import Proxies
-from .ui import http
+from .ui import certificate, http
 from .watch import Log, Manager
 from .withdrawals import read_from_primary
 
@@ -44,7 +44,16 @@ Serve = Callable[[Api, Config, Log], HttpService]
 """Starts the configured HTTP service in its own threads. Raises ``HaError``."""
 
 # Settings that are read only at startup.
-_FIXED = ("listen_address", "listen_port", "listen_socket", "token", "state_directory", "recoveries_at_once")
+_FIXED = (
+    "listen_address",
+    "listen_port",
+    "listen_socket",
+    "token",
+    "tokens",
+    "https",
+    "state_directory",
+    "recoveries_at_once",
+)
 
 
 class Reloader:
@@ -156,6 +165,9 @@ def start_http(api: Api, settings: Config, log_line: Log) -> HttpService:
         port=settings.listen_port,
         socket_path=settings.listen_socket,
         token=settings.token,
+        tokens=settings.tokens,
+        https=settings.https,
+        state_directory=settings.state_directory,
         log=log_line,
     )
 
@@ -176,6 +188,8 @@ def main(arguments: Optional[Sequence[str]] = None, serve: Serve = start_http) -
         settings = config.load(options.config)
         if not options.check:
             run(options.config, settings, serve)
+        elif settings.https:
+            certificate.check_listener(settings.https)
     except HaError as error:
         log(ERROR, str(error))
         return exit_code(error)

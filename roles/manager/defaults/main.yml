@@ -49,6 +49,10 @@ manager_journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journ
 manager_listen_address: 127.0.0.1
 manager_listen_port: 8306
 manager_token: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_manager_token') }}"
+manager_tokens: {}
+manager_https_address: ""
+manager_https_port: 8305
+manager_tls_names: []
 
 # --- the host ---
 # The __manager_ variables come from vars/<OS family>.yml, which is loaded after argument validation.

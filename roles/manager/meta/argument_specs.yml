@@ -77,8 +77,8 @@ argument_specs:
         type: path
       manager_listen_address:
         description:
-          - The listen address of the HTTP service, which uses plain HTTP. Use an address other than loopback only
-            behind a TLS proxy or on a private network.
+          - The listen address of the HTTP service, which uses plain HTTP. For access from other hosts, prefer
+            O(manager_https_address).
         type: str
       manager_listen_port:
         description:
@@ -86,10 +86,28 @@ argument_specs:
         type: int
       manager_token:
         description:
-          - The token required for changes over HTTP. If empty, the service is read-only over TCP. C(mysql-ha) on the
+          - A shared token for changes. Without any token, the service is read-only over TCP. C(mysql-ha) on the
             manager's host never needs a token.
         type: str
         no_log: true
+      manager_tokens:
+        description:
+          - Tokens for changes, by the name of their holder, which the history records. Each has at least 16 characters.
+        type: dict
+        no_log: true
+      manager_https_address:
+        description:
+          - The address on which the same service listens with TLS, such as V(0.0.0.0). If empty, it does not.
+        type: str
+      manager_https_port:
+        description:
+          - The port for TLS.
+        type: int
+      manager_tls_names:
+        description:
+          - Names and addresses for the manager's certificate, besides those of its host.
+        type: list
+        elements: str
       manager_packages:
         description:
           - The packages that the manager needs. The default depends on the operating system.

@@ -17,6 +17,10 @@
         archive: "{{ lookup('lossless.mysql_ha.library_archive', inline=true) }}"
       when: __manager_host.library != lookup('lossless.mysql_ha.library_archive', digest=true)
 
+    - name: Provide the certificate for HTTPS
+      ansible.builtin.include_tasks: certificate.yml
+      when: manager_https_address != ''
+
     - name: Configure and start the service
       ansible.builtin.import_tasks: service.yml
 

@@ -2,6 +2,7 @@
 __manager_unit: lossless-mysql-ha-manager
 __manager_user: lossless-mysql-ha
 __manager_config: /etc/lossless-mysql-ha/manager.json
+__manager_tls: /etc/lossless-mysql-ha/manager-tls
 __manager_library: /usr/lib/lossless-mysql-ha
 __manager_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.manager
 __manager_state: /var/lib/lossless-mysql-ha-manager

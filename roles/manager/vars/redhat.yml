@@ -3,10 +3,12 @@
 __manager_python: "{{ '/usr/bin/python3' if ansible_facts.distribution_major_version is version('10', '>=') else '/usr/bin/python3.11' }}"
 __manager_packages: "{{ __manager_packages_own if ansible_facts.distribution_major_version is version('10', '>=') else __manager_packages_beside }}"
 __manager_packages_own:
+  - openssl
   - python3
   - python3-PyMySQL
   - python3-cryptography
 __manager_packages_beside:
+  - openssl
   - python3.11
   - python3.11-PyMySQL
   - python3.11-cryptography

@@ -29,3 +29,14 @@
 - name: TLS | Let the CA host answer renewal requests
   ansible.builtin.include_tasks: tls_authority.yml
   when: server_certificate_directory is not defined and inventory_hostname == ansible_play_batch[0]
+
+# Managers have a list of their own, because their playbook runs without the database hosts.
+- name: TLS | Let the CA renew the managers' certificates
+  lossless.mysql_ha.mysql_host_files:
+    files:
+      - {path: "{{ __server_ca_directory }}/managers", state: directory, mode: "0700"}
+      - path: "{{ __server_ca_directory }}/managers/{{ server_cluster | urlencode | replace('/', '%2F') }}.json"
+        content: "{{ {'hosts': __server_tls_managers | unique | sort, 'days': __server_renewal_days | float} | to_nice_json }}\n"
+        mode: "0600"
+  delegate_to: "{{ server_tls_ca_host }}"
+  when: __server_tls_managers is defined

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
 import http.client
 import json
@@ -290,7 +291,7 @@ def test_without_the_token_nothing_changes(running: Running) -> None:
         assert running.error("POST", path, params, token=token) == (401, "token_wrong"), token
     assert running.ask("POST", path, params)[1]["WWW-Authenticate"].startswith("Bearer ")
     assert running.api.calls == []
-    assert (4, "HTTP: rejected a change request with a wrong token") in running.log
+    assert (4, "HTTP: rejected a change request with a wrong token, from 127.0.0.1") in running.log
 
 
 def test_without_a_configured_token_tcp_is_read_only(tmp_path: Path) -> None:
@@ -536,16 +537,18 @@ def test_tcp_overload_is_reported_and_socket_stays_available(tmp_path: Path, mon
     monkeypatch.setattr(service, "THREADS", 3)
     running = Running(tmp_path, FakeApi(), read_s=30.0)
     try:
-        idle = [socket.create_connection(("127.0.0.1", running.server.port), timeout=10) for _number in range(3)]
-        before = threading.active_count()
-        deadline = time.monotonic() + 20
-        busy = b""
-        while not busy and time.monotonic() < deadline:
-            busy = running.raw(b"") if threading.active_count() >= before else b""
-        assert busy.startswith(b"HTTP/1.1 503 ") and json.loads(busy.partition(b"\r\n\r\n")[2])["code"] == "too_busy"
-        assert running.ask("GET", "/api/status", over_socket=True)[0] == 200
-        for connection in idle:
-            connection.close()
+        entered, done = threading.Semaphore(0), threading.Event()
+        monkeypatch.setattr(running.api, "resume", lambda *_given: (entered.release(), done.wait(20), {})[2])
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            changes = [
+                pool.submit(running.ask, "POST", "/api/resume", {"by": "a"}, token=TOKEN) for _number in range(3)
+            ]
+            assert all(entered.acquire(timeout=10) for _change in changes)
+            head, _empty, body = running.raw(b"").partition(b"\r\n\r\n")
+            assert head.startswith(b"HTTP/1.1 503 ") and json.loads(body)["code"] == "too_busy"
+            assert running.ask("GET", "/api/status", over_socket=True)[0] == 200
+            done.set()
+            assert [change.result()[0] for change in changes] == [200] * 3, "a running change is never evicted"
         deadline = time.monotonic() + 20
         while (status := running.ask("GET", "/api/status")[0]) == 503 and time.monotonic() < deadline:
             continue  # until the threads have noticed

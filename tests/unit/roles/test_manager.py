@@ -139,7 +139,10 @@ def test_manager_parses_rendered_config() -> None:
 def test_every_config_key_is_written_or_deliberately_defaulted() -> None:
     """A new configuration key must be considered here, so that the role does not miss it."""
     left = {"token_file"}
-    assert set(settings()) == {*config._TOP_REQUIRED, *config._TOP_OPTIONAL} - left
+    assert (
+        set(settings(manager_https_address="::", manager_tokens={"anna": "a"}))
+        == {*config._TOP_REQUIRED, *config._TOP_OPTIONAL} - left
+    )
 
 
 def test_cli_default_socket_matches_the_config() -> None:

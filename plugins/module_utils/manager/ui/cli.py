@@ -17,13 +17,13 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TextIO
 from ...coerce import mapping, real, sequence, utc
 from ...errors import HaError
 from ..layout import plan_cluster
-from . import backup_status, client, formatting, lag_status, severity, terminal
+from . import backup_status, client, formatting, lag_status, request_table, severity, terminal
 
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
 SWITCHOVER_TIMEOUT_S = 300.0
 PROGRESS_EVERY_S = 2.0
 _SLOW_COMMANDS = ("switchover", "failover", "member")
-_USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "request_invalid")
+_USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "ca_unreadable", "request_invalid")
 
 _EPILOG = """\
 exit codes:
@@ -151,6 +151,7 @@ def _common_options() -> argparse.ArgumentParser:
     to.add_argument("--socket", metavar="PATH", help=f"the manager's socket (default {client.SOCKET})")
     to.add_argument("--url", metavar="URL", help="connect over HTTP(S) instead of the socket")
     to.add_argument("--token-file", metavar="FILE", help="file with the token that authorizes changes over --url")
+    to.add_argument("--ca-file", metavar="FILE", help="the CA that verifies an https URL (default: the system's)")
     to.add_argument("--timeout", type=_seconds, metavar="S", help="seconds to wait for the response")
     return to
 
@@ -227,7 +228,8 @@ class Commands:
     def history(self) -> Answer:
         query = {"cluster": self._options.cluster or "", "limit": str(self._options.limit)}
         response = self._manager.get("api", "recoveries", query=query)
-        return response, terminal.history(response["recoveries"], self._pen), DONE
+        requests = request_table.format_requests(response.get("requests", ()))
+        return response, terminal.history(response["recoveries"], self._pen) + requests, DONE
 
     def pause(self) -> Answer:
         for_s = self._options.for_s
@@ -325,6 +327,7 @@ def _manager(options: argparse.Namespace) -> client.Client:
         url=getattr(options, "url", ""),
         token=client.read_token(token_file) if token_file else "",
         timeout=getattr(options, "timeout", SWITCHOVER_TIMEOUT_S if slow else 10.0),
+        ca_file=getattr(options, "ca_file", ""),
     )
 
 

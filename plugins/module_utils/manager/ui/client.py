@@ -8,6 +8,7 @@ import http.client
 import json
 import os
 import socket
+import ssl
 import stat
 import urllib.parse
 from pathlib import Path
@@ -40,6 +41,7 @@ class Client:
     url: str = ""
     token: str = dataclasses.field(default="", repr=False)
     timeout: float = 10.0
+    ca_file: str = ""
 
     def get(self, *parts: str, query: Optional[Mapping[str, str]] = None) -> Any:
         """Send a GET request, such as ``get("api", "clusters", name)``, and return the decoded response.
@@ -62,6 +64,13 @@ class Client:
             connection.request(method, prefix + path, body, headers)
             response = connection.getresponse()
             status, text = response.status, response.read(ANSWER_LIMIT)
+        except ssl.SSLError as error:
+            refused = self._unreachable(_error_text(error))
+            refused.next_step = (
+                "Use the HTTPS port (manager_https_port), a name from the certificate (manager_tls_names), and"
+                " --ca-file with a copy of /etc/lossless-mysql-ha/tls/ca.pem."
+            )
+            raise refused from error
         except (OSError, http.client.HTTPException) as error:
             raise self._unreachable(_error_text(error)) from error
         finally:
@@ -72,15 +81,31 @@ class Client:
         if not self.url:
             return _SocketConnection(self.socket_path, self.timeout), ""
         parts = urllib.parse.urlsplit(self.url)
-        kinds = {"http": http.client.HTTPConnection, "https": http.client.HTTPSConnection}
+        host, prefix = parts.hostname, parts.path.rstrip("/")
         try:
-            if parts.scheme in kinds and parts.hostname:
-                return kinds[parts.scheme](parts.hostname, parts.port, timeout=self.timeout), parts.path.rstrip("/")
+            if host and parts.scheme == "https":
+                context = self._tls_context()
+                return http.client.HTTPSConnection(host, parts.port, timeout=self.timeout, context=context), prefix
+            if host and parts.scheme == "http":
+                if self.ca_file:
+                    message = f"--ca-file was given, but {self.url} would not use TLS"
+                    raise HaError("url_invalid", message, next_step="Use --url https://host:port.")
+                return http.client.HTTPConnection(host, parts.port, timeout=self.timeout), prefix
         except ValueError:
             pass  # non-numeric port: reported below
         raise HaError(
             "url_invalid", f"{self.url!r} is not a valid manager URL", next_step="Use --url http(s)://host:port."
         )
+
+    def _tls_context(self) -> ssl.SSLContext:
+        try:
+            return ssl.create_default_context(cafile=self.ca_file or None)
+        except OSError as error:
+            raise HaError(
+                "ca_unreadable",
+                f"cannot read a CA certificate from {self.ca_file}: {_error_text(error)}",
+                next_step="Give --ca-file a PEM file, such as /etc/lossless-mysql-ha/tls/ca.pem.",
+            ) from error
 
     def _decode(self, status: int, text: bytes) -> Any:
         try:

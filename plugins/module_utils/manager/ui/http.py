@@ -1,22 +1,26 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The listeners of the manager's HTTP service, on TCP and on a Unix socket. ``routes.py`` handles the requests.
+"""The listeners of the manager's HTTP service, on TCP, TLS and a Unix socket. ``routes.py`` handles the requests.
 
 The service shares its process with the monitoring loop, so its resource use must stay bounded: see ``http_service``.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import ipaddress
 import os
 import socket
 import stat
 import time
-from typing import Optional
+from typing import Mapping, Optional
 
 from ...errors import HaError
 from ...http_service import READ_S, BoundedServer, Listeners, LogFunction, Reply, Request, Site, listen_error, resolve
+from ..access import Https
 from ..api import Api
+from ..request_log import RequestLog
 from . import routes
+from .certificate import Certificate
 
 THREADS, SOCKET_THREADS = 16, 8
 """Concurrent requests over TCP and over the Unix socket. Separate, so TCP clients cannot lock out the operator."""
@@ -25,35 +29,45 @@ EXPLAIN_CACHE_S = 10.0
 """Seconds for which an ``explain`` result is cached for TCP clients. The Unix socket always gets a fresh one."""
 
 
-def _site(front: routes.Context, *, trusted: bool, threads: int, read_s: float) -> Site:
+def _site(
+    front: routes.Context, *, trusted: bool, threads: int, read_s: float, tls: Optional[Certificate] = None
+) -> Site:
     def answer(request: Request) -> Reply:
         return routes.answer(front, request, time.time())
 
-    return Site(answer, front.log, "the manager", threads, routes.HEADERS, trusted, read_s)
+    return Site(
+        answer, front.log, "the manager", threads, routes.HEADERS, trusted, read_s, evict_slow=not trusted, tls=tls
+    )
 
 
 class Server:
-    """The running HTTP service. ``port``: the TCP port, or 0 without TCP."""
+    """The running HTTP service. ``port``: the TCP port, or 0 without TCP; ``https_port``: the same for TLS."""
 
     def __init__(self, log: LogFunction) -> None:
         self._log = log
         self._listeners = Listeners()
         self._socket: Optional[tuple[str, int, int]] = None
-        self.port = 0
+        self.port = self.https_port = 0
 
-    def listen_tcp(self, api: Api, address: str, port: int, token: str, read_s: float) -> None:
+    def listen_tcp(
+        self, shared: routes.Context, address: str, port: int, read_s: float, tls: Optional[Certificate] = None
+    ) -> int:
         try:
             target = resolve(address, port)[1]
         except OSError as error:
             raise listen_error(f"{address}, port {port}", error.strerror or str(error)) from error
         loopback = ipaddress.ip_address(str(target[0]).partition("%")[0]).is_loopback
-        front = routes.Context(api, token, loopback, self._log, routes.Explainer(api, EXPLAIN_CACHE_S))
-        site = _site(front, trusted=False, threads=THREADS, read_s=read_s)
-        self.port = self._listeners.listen(address, port, site)
-        self._log(6, f"HTTP on {address}, port {self.port}" + ("" if token else ", read-only: no token is configured"))
+        # DNS rebinding cannot pass a browser's check of the certificate.
+        front = dataclasses.replace(shared, loopback=loopback and not tls, via="https" if tls else "http")
+        port = self._listeners.listen(
+            address, port, _site(front, trusted=False, threads=THREADS, read_s=read_s, tls=tls)
+        )
+        note = "" if front.token or front.tokens else ", read-only: no token is configured"
+        self._log(6, f"{front.via.upper()} on {address}, port {port}{note}")
+        return port
 
-    def listen_socket(self, api: Api, path: str, read_s: float) -> None:
-        front = routes.Context(api, "", False, self._log, routes.Explainer(api, 0.0))
+    def listen_socket(self, api: Api, requests: RequestLog, path: str, read_s: float) -> None:
+        front = routes.Context(api, "", False, self._log, routes.Explainer(api, 0.0), requests=requests, via="socket")
         site = _site(front, trusted=True, threads=SOCKET_THREADS, read_s=read_s)
         _remove_stale_socket(path)
         # Create the socket with its final mode: permissions are checked at connect time, so a later chmod would race.
@@ -90,23 +104,32 @@ def serve(
     port: int = 0,
     socket_path: str = "",
     token: str = "",
+    tokens: Optional[Mapping[str, str]] = None,
+    https: Optional[Https] = None,
+    state_directory: Optional[str] = None,
     log: LogFunction,
     read_s: float = READ_S,
 ) -> Server:
     """Listen on TCP (unless ``address`` is empty) and on a Unix socket (unless its path is empty), in threads.
 
     :param port: 0 for any free port: see ``Server.port``.
-    :param token: required for changes over TCP; if empty, TCP is read-only.
+    :param token: authorizes changes over TCP, as do the named ``tokens``. Without any, TCP is read-only.
+    :param state_directory: where the requests for changes are recorded.
     :param log: the log function; takes a syslog priority and a line.
     :param read_s: timeout for receiving a request, in seconds.
     :raises HaError: ``listen_failed``.
     """
-    server = Server(log)
+    server, requests = Server(log), RequestLog(state_directory)
+    shared = routes.Context(
+        api, token, False, log, routes.Explainer(api, EXPLAIN_CACHE_S), tokens=tokens or {}, requests=requests
+    )
     try:
         if socket_path:
-            server.listen_socket(api, socket_path, read_s)
+            server.listen_socket(api, requests, socket_path, read_s)
         if address:
-            server.listen_tcp(api, address, port, token, read_s)
+            server.port = server.listen_tcp(shared, address, port, read_s)
+        if https:
+            server.https_port = server.listen_tcp(shared, https.address, https.port, read_s, Certificate(https, log))
     except HaError:
         server.close()
         raise

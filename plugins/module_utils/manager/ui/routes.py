@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """HTTP request handling: routing to the API, authorization and the format of responses.
 
-This module uses no sockets and no clock. Reads need no authorization. Changes need the token, or the Unix socket, whose
+This module uses no sockets and no clock. Reads need no authorization. Changes need a token, or the Unix socket, whose
 file mode restricts it to root. Errors are JSON: ``{code, message, evidence, next_step}``.
 """
 
@@ -12,14 +12,17 @@ import ipaddress
 import json
 import threading
 import urllib.parse
+import uuid
 from typing import Any, Callable, ContextManager, Mapping, NoReturn, Optional, Sequence
 
 from ... import http_service
 from ...coerce import mapping, real
 from ...errors import HaError
-from ...http_service import Reply, Request, as_json, check_token
+from ...http_service import Reply, Request, as_json, identify_token
 from ...prometheus import CONTENT_TYPE
+from ..access import SHARED_TOKEN
 from ..api import Api
+from ..request_log import RequestLog, RequestRecord
 from . import member_status, metrics, page, severity
 
 TEXT_LIMIT = 500
@@ -74,6 +77,8 @@ class Context:
     :param log: logs each requested change; takes a syslog priority and a line.
     :param turn: a lock held while a response is built. Python runs one thread at a time, so concurrent readers would
         make the monitoring loop wait for all of them; serialized, they delay it only once.
+    :param tokens: the named tokens, by name.
+    :param via: the listener, for the record in ``requests``.
     """
 
     api: Api
@@ -82,6 +87,9 @@ class Context:
     log: Callable[[int, str], None]
     explainer: Explainer
     turn: ContextManager[Any] = dataclasses.field(default_factory=threading.Lock, repr=False)
+    tokens: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
+    requests: RequestLog = dataclasses.field(default_factory=RequestLog)
+    via: str = "http"
 
 
 Query = Mapping[str, str]
@@ -107,8 +115,7 @@ def _answer(front: Context, request: Request, now: float) -> Reply:
         return read(front, names, _query(query), now)
     if request.method != "POST":
         _wrong_method(request.method, "POST")
-    _check_token(front, request)
-    return _change(front, change, names, request, now)
+    return _change(front, change, names, request, _authorize(front, request), now)
 
 
 def _route(path: str) -> tuple[Optional[Read], str, tuple[str, ...]]:
@@ -163,25 +170,27 @@ def _check_host(host: str) -> None:
     )
 
 
-def _check_token(front: Context, request: Request) -> None:
+def _authorize(front: Context, request: Request) -> str:
+    """Return the name of the request's token; empty on the socket."""
     if request.trusted:
-        return
-    if not front.token:
+        return ""
+    tokens = {**front.tokens, **({SHARED_TOKEN: front.token} if front.token else {})}
+    if not tokens:
         raise HaError(
             "changes_not_allowed",
             "no token is configured, so nothing can be changed over TCP",
             next_step="Use mysql-ha on the manager's host, or configure a token.",
         )
     try:
-        check_token(
+        return identify_token(
             request.authorization,
-            front.token,
+            tokens,
             "a change",
             "Send it as Authorization: Bearer, or use mysql-ha with --token-file.",
         )
     except HaError as error:
         if error.code == "token_wrong":
-            front.log(4, "HTTP: rejected a change request with a wrong token")
+            front.log(4, f"HTTP: rejected a change request with a wrong token, from {request.peer}")
         raise
 
 
@@ -257,9 +266,10 @@ def _backups(front: Context, names: Sequence[str], _query: Query, now: float) ->
 
 
 def _recoveries(front: Context, _names: Sequence[str], query: Query, _now: float) -> Reply:
-    limit = _limit(query.get("limit", "100"))
+    cluster, limit = query.get("cluster", ""), _limit(query.get("limit", "100"))
+    requests = front.requests.entries(cluster, limit)
     with front.turn:
-        return as_json({"recoveries": front.api.recoveries(query.get("cluster", ""), limit)})
+        return as_json({"recoveries": front.api.recoveries(cluster, limit), "requests": requests})
 
 
 def _limit(text: str) -> int:
@@ -353,25 +363,46 @@ _CHANGES: Mapping[str, Change] = {
 }
 
 
-def _change(front: Context, change: str, names: Sequence[str], request: Request, now: float) -> Reply:
+def _change(front: Context, change: str, names: Sequence[str], request: Request, token: str, now: float) -> Reply:
     """Apply a change. ``names``: the cluster, the cluster and member, or the recovery; empty for all clusters."""
-    params = parse_change_request(request.body, now)
+    holder = token if token in front.tokens else ""
+    params = parse_change_request(request.body, now, holder)
     if change == "pause" and not params.reason:
         _invalid("a pause needs a reason, for the on-call operator")
+    keys = ("recovery",) if change == "ack" else ("cluster", "member")
+    target = {key: name[:TEXT_LIMIT] for key, name in zip(keys, names)}
+    caller = {"by": params.by, "token": token, "peer": request.peer, "via": front.via}
+    record = RequestRecord(uuid.uuid4().hex, now, change, reason=params.reason, **target, **caller)
+    # Wherever the operator is shown, the holder of a named token must not pass as another.
+    if holder and params.by != holder:
+        params = dataclasses.replace(params, by=f"{holder} for {params.by}")
     way = "the socket" if request.trusted else "a token"
     about = f"HTTP: {change} of {'/'.join(names) or 'all clusters'!r} by {params.by!r} over {way}"
+    front.log(6, f"{about}: requested from {request.peer}" + (f" with the token {token}" if token else ""))
+    _record(front, record)
     try:
         done = _CHANGES[change](front.api, names, params)
     except HaError as error:
+        _record(front, record, outcome=error.code)
         front.log(4, f"{about}: not done [{error.code}]")
         raise
+    _record(front, record, outcome="done", cluster=done.get("cluster", record.cluster), recovery=done.get("id", ""))
     front.log(6, f"{about}: done")
     return as_json(done)
 
 
-def parse_change_request(body: bytes, now: float) -> ChangeRequest:
+def _record(front: Context, record: RequestRecord, **changes: Any) -> None:
+    """Record a request. A failure does not stop it, because the log has the same facts."""
+    try:
+        front.requests.record(dataclasses.replace(record, **changes))
+    except OSError as error:
+        front.log(3, f"HTTP: cannot record the request in the state directory: {error}")
+
+
+def parse_change_request(body: bytes, now: float, holder: str = "") -> ChangeRequest:
     """Parse and validate the body of a change request. Pure.
 
+    :param holder: the name of the request's token, which is the default of ``by``.
     :raises HaError: ``request_invalid``, with the cause.
     """
     try:
@@ -385,7 +416,8 @@ def parse_change_request(body: bytes, now: float) -> ChangeRequest:
     if unknown:
         _invalid(f"unknown keys: {', '.join(unknown)[:200]}; valid keys are {', '.join(known)}")
     words = {key: _text(key, given[key]) for key in ("by", "reason", "to") if given.get(key) is not None}
-    if not words.get("by"):
+    by = words.get("by") or holder
+    if not by:
         _invalid("by is missing: set it to the operator's name")
     until = given.get("until")
     if until is not None:
@@ -393,7 +425,7 @@ def parse_change_request(body: bytes, now: float) -> ChangeRequest:
         if moment is None or moment <= now:
             _invalid("until must be a future time, in seconds since the epoch")
         until = moment
-    return ChangeRequest(by=words["by"], reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
+    return ChangeRequest(by=by, reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
 
 
 def _text(key: str, value: Any) -> str:

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Format the requests for ``mysql-ha history``."""
+
+from __future__ import annotations
+
+from typing import Any, Mapping, Sequence
+
+from ...coerce import utc
+from .terminal import clean
+
+
+def format_requests(requests: Sequence[Mapping[str, Any]]) -> str:
+    return "".join(["\nRequests:\n", *map(_line, requests)]) if requests else ""
+
+
+def _line(request: Mapping[str, Any]) -> str:
+    target = "/".join(filter(None, (request["cluster"], request["member"]))) or request["recovery"] or "all clusters"
+    token = f" with the token {request['token']}" if request["token"] else ""
+    # The client chooses the name, so it follows what the manager has observed.
+    text = f"{request['peer']} over {request['via']}{token}: {request['change']} of {target} by {request['by']}"
+    return f"{utc(request['at'])}  {clean(text)}: {clean(request['outcome'])}\n"
