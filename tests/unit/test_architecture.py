@@ -37,6 +37,7 @@ BASE = frozenset(
         "mysql_errors",
         "version",
         "openssl",
+        "safe_path",
         "detection",
     }
 )
