@@ -11,6 +11,8 @@ import pytest
 import yaml
 
 from drills.backup.methods import Deployed
+from drills.gray import obstacles
+from harness import manager
 from harness.cluster import Cluster
 
 from . import playbooks
