@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from drills.core.checks import Check, trouble
 from drills.core.rounds import run_case, write_report
 from drills.errors import RUN_ERRORS
-from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart, update
+from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart, settings_lost, update
 from drills.operations.stage import SCHEMA, Stage
 from harness import manager
 from harness.cluster import Cluster
@@ -55,6 +55,11 @@ DRILLS: Mapping[str, Drill] = {
     update.NAME: Drill(
         "site updates a cluster of the previous release under load", (update.under_load,), update.MUTANTS
     ),
+    "settings_lost": Drill(
+        "Settings are overridden, my.cnf is repointed, and an old primary takes a write without a GTID",
+        (settings_lost.overridden, settings_lost.link_repointed, settings_lost.written_without_gtid),
+        settings_lost.MUTANTS,
+    ),
     "ordinary_habits": Drill(
         "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
         (habits.events, habits.flush, habits.warnings),
@@ -70,6 +75,10 @@ TITLES = {
     "switchover": "There was one switchover and no failover",
     "events": "Scheduled events keep their status",
     "errant": "FLUSH leaves no errant transaction",
+    "start_refused": "mysqld does not start with unsafe settings",
+    "settings_kept": "mysqld restarts read-only, with the collection's settings",
+    "successor": "Another server becomes the primary",
+    "kept_out": "A server with a transaction without a GTID does not acknowledge",
     "reported": "The status warns",
     "updated": "Every service runs this version, without a failover",
     "verified": "A verification follows the backup, and passes",

@@ -10,3 +10,10 @@
       Cannot restart {{ inventory_hostname }}: it has become the primary. Run the playbook lossless.mysql_ha.rolling_restart
       again.
     quiet: true
+
+# Only database hosts have this command.
+- name: Check that mysqld would be allowed to start again
+  ansible.builtin.command:
+    argv: [/usr/local/bin/mysql-ha-settings]
+    removes: /usr/local/bin/mysql-ha-settings
+  changed_when: false

@@ -104,7 +104,9 @@ _WARNINGS = (
     *("accounts_bypass_fencing", "ca_expires", "certificate_expires", "compressed_binlog_read", "disk_space_low"),
     *("binlog_key_unavailable", "binlog_recovery_unverified"),
     *("rows_differ", "tables_not_innodb", "tables_without_primary_key"),
-    *("event_scheduler_off", "replace_cascades", "transactions_skipped"),
+    *("event_scheduler_off", "replace_cascades", "transactions_skipped", "transactions_without_gtid"),
+    *("option_file_not_included", "restart_changes_settings", "restart_refused", "settings_not_checked"),
+    *("conntrack_table_full", "path_not_checked"),
 )
 
 WRITE_PORT = 3307

@@ -12,6 +12,7 @@ from .test_witness_drills import drill
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 BREAKS = {
     "serves_wrong_rows": "no_reads",
+    "starts_unchecked": "start_refused",
     "never_loaded": "renewed",
     "no_switchover": "switchover",
     "keepers_not_restarted": "updated",

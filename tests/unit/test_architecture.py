@@ -67,13 +67,14 @@ PACKAGES: dict[str, frozenset[str]] = {
     "topology": frozenset({"base", "server"}),
     "binlog": frozenset({"base", "durable_file", "server"}),
     "rows": frozenset({"base", "server"}),
-    "housekeeping": _READING | {"config_file"},
+    "startup": frozenset({"base", "server", "durable_file"}),
+    "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup"},
     "certificates": _READING | {"config_file", "durable_file", "housekeeping"},
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone", "durable_file"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
-    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"},
+    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report", "housekeeping", "startup"},
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
     | {"durable_file", "relay_log_report", "flow_control", "housekeeping"},

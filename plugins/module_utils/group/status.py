@@ -7,6 +7,7 @@ import dataclasses
 from typing import Any, Iterator, Optional, Sequence
 
 from ..gtid import EMPTY
+from ..server import stand_in
 from ..server.unfit_tables import listed
 from ..units import format_duration
 from . import health, preflight, stall
@@ -169,7 +170,7 @@ def _errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
         for each in snapshot.nodes.values():
             own -= each.holds if each.has_quorum else EMPTY
     if own:
-        yield f"it has errant transactions {own}"
+        yield f"it has errant transactions {own}{stand_in.explain(own)}"
     if node.server.writable and not node.primary:
         yield "it is writable, but is not a primary of the group"
     if node.state == ONLINE and node.server.offline_mode:

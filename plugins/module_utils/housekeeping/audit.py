@@ -18,6 +18,7 @@ from ..server.unfit_tables import table_findings
 from . import config, conntrack, facts, findings
 from .config import WITHIN, Config
 from .findings import Finding
+from .inspection_trigger import InspectionTrigger
 
 POLL_EVERY = 2.0
 _HOST_EVERY, _TABLES_EVERY = 10.0, 60.0
@@ -47,6 +48,7 @@ class Audit:
         self._skipped: Sequence[str] = ()
         self._unreadable: Sequence[str] = ()
         self._of_primary: Sequence[Finding] = ()
+        self._inspection = InspectionTrigger()
         self.settings: Optional[Config] = None
         self.readers: Sequence[str] = ()
         self.report: Optional[HostReport] = None
@@ -73,6 +75,7 @@ class Audit:
             self._session = settings.connect_as_root()
         session, now = self._session, time.monotonic()
         role = session.one(_ROLE, within=WITHIN)
+        self._inspection.poll(session, now)
         readers = facts.binlog_readers(session, settings)
         if readers or now > self._readers_until:
             self.readers, self._readers_until = readers, now + _READER_AWAY
@@ -91,6 +94,7 @@ class Audit:
         tracked = conntrack.usage()
         found = [
             *findings.of_differing(settings.name, differing),
+            *self._inspection.findings,
             *findings.of_skipped_terms(settings.name, self._skipped),
             *findings.of_certificates(self._certificates, settings.renew_before_days, time.time()),
             *findings.of_disks(self._disks),

@@ -64,8 +64,7 @@ class LocalHost:
     @property
     def options(self) -> dict[str, str]:
         """Return the options of mysqld."""
-        pieces = option_files.read_with_includes(self.option_file, {})
-        return option_files.parse_option_file("\n".join(text for _path, text in pieces))
+        return option_files.read_server_options(self.option_file)
 
     def _basename(self, option: str, default: str) -> str:
         return os.path.join(self.datadir, os.path.splitext(self.options.get(option) or default)[0])

@@ -21,6 +21,7 @@ from typing import Any, Callable, Optional, Sequence
 from ..binlog import archive, log_file
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
+from ..housekeeping.anonymous import mark_local_server
 from ..refusal import Reason, Refusal
 from ..replication import member, repoint
 from ..replication import run as converge
@@ -159,8 +160,11 @@ class Rejoin:
             if not isinstance(found, Replica):
                 return Result(False, PRIMARY, primary=self._request.name)
             try:
+                session = self._pool.session(self._request.name)
+                if not self._check_only:
+                    mark_local_server(self._log)
                 # Read this server before the primary, or transactions replicated in between would look errant.
-                state = read_state(self._pool.session(self._request.name), within=STATEMENT_WITHIN)
+                state = read_state(session, within=STATEMENT_WITHIN)
             except ConnectFailed as error:
                 if error.kind != REFUSED:
                     raise

@@ -5,10 +5,8 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-import json
 import os
-from pathlib import Path
-from typing import Mapping, Optional
+from typing import Optional
 
 from ..binlog import tail
 from ..binlog.archive import server_uuid
@@ -18,9 +16,8 @@ from ..binlog.transactions import Transaction
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server.schema import SCHEMA
+from ..startup.persisted import read as persisted
 from .plan import StoppedServer
-
-PERSISTED_FILE = "mysqld-auto.cnf"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -101,36 +98,3 @@ def read_earlier_tails(paths: ServerPaths, last: tail.Tail, gtids: GtidSet) -> l
             break
         tails.insert(0, tail.read_tail(path, contains))
     return tails[:-1]
-
-
-def persisted(data_directory: str) -> Mapping[str, str]:
-    """Return the variables in ``mysqld-auto.cnf``, which override the option file.
-
-    :raises HaError: ``persisted_unreadable``.
-    """
-    path = Path(data_directory, PERSISTED_FILE)
-    try:
-        content = json.loads(path.read_text(encoding="utf-8"))
-    except FileNotFoundError:
-        return {}
-    except (OSError, ValueError) as error:
-        raise HaError(
-            "persisted_unreadable",
-            f"cannot read {path}: {error}",
-            evidence={"path": str(path)},
-            next_step="Run on the database host as root, and check the file.",
-        ) from error
-    found: dict[str, str] = {}
-    _collect(content, found)
-    return found
-
-
-def _collect(value: object, found: dict[str, str]) -> None:
-    """Collect the variables: objects with a ``Value`` key, at depths that differ between MySQL versions."""
-    if not isinstance(value, dict):
-        return
-    for name, inner in value.items():
-        if isinstance(inner, dict) and "Value" in inner:
-            found[str(name)] = str(inner["Value"])
-        else:
-            _collect(inner, found)

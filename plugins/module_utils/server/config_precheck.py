@@ -22,10 +22,9 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from .. import commands
 from ..errors import HaError
-from .option_files import SECTIONS, parse_option_file, read, read_with_includes
+from .option_files import FIRST_FILES, SECTIONS, parse_option_file, read, read_with_includes
 from .session import Login, Session
 
-FIRST_FILES = ("/etc/my.cnf", "/etc/mysql/my.cnf")
 DATADIR = "/var/lib/mysql"
 
 _SECTIONS = ("server", *SECTIONS)

@@ -28,7 +28,7 @@ from .deadline import Deadline
 from .option_files import parse_option_file, read_with_includes
 from .read import ACTIVE_PLUGINS, read_state
 from .session import ConnectFailed, Login, Session, get_dialect
-from .settings import HAS_SIDECAR, drift, filters
+from .settings import HAS_SIDECAR, drift, filters, normal
 from .state import ACKNOWLEDGEMENTS, MIGRATION_CHANNEL, ON, WITNESS, ServerState
 
 PRIMARY, REPLICA, STANDALONE = "primary", "replica", "standalone"
@@ -49,23 +49,6 @@ RUNTIME = frozenset(
 _NOT_COMPARABLE = frozenset({"log_bin", "relay_log", "plugin_load_add", "user", "datadir"})
 
 PLUGINS = ("rpl_semi_sync_source", "rpl_semi_sync_replica", "clone", "auth_socket")
-
-_UNITS = {"K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
-_BOOLEANS = {"ON": "1", "TRUE": "1", "YES": "1", "OFF": "0", "FALSE": "0", "NO": "0"}
-
-
-def normal(value: str) -> str:
-    """Normalise a value, so that its spellings in the option file and on the server compare equal."""
-    text = value.strip().upper()
-    if text in _BOOLEANS:
-        return _BOOLEANS[text]
-    if text[-1:] in _UNITS and text[:-1].isdigit():
-        return str(int(text[:-1]) * _UNITS[text[-1]])
-    try:
-        number = float(text)
-    except ValueError:
-        return value.strip()
-    return str(int(number)) if number == int(number) else str(number)
 
 
 def pending(options: Mapping[str, str], running: Mapping[str, str]) -> dict[str, dict[str, str]]:

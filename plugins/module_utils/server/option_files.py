@@ -6,8 +6,9 @@ from __future__ import annotations
 import glob
 import os
 import re
-from typing import Container, Iterator, Mapping
+from typing import Container, Iterator, Mapping, Optional
 
+FIRST_FILES = ("/etc/my.cnf", "/etc/mysql/my.cnf")
 SECTIONS = ("mysqld", "mysqld_lossless")
 """The second section is read by a server started by its systemd unit (roles/server/templates/lossless.conf.j2)."""
 
@@ -19,7 +20,11 @@ _ESCAPED = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "s": " ", '"': '"', "'":
 
 def parse_option_file(text: str, sections: Container[str] = SECTIONS) -> dict[str, str]:
     """Return the options of these sections, named with underscores and without ``loose_``. The last value wins."""
-    options: dict[str, str] = {}
+    return {name: value or "" for name, value in list_options(text, sections)}
+
+
+def list_options(text: str, sections: Container[str]) -> Iterator[tuple[str, Optional[str]]]:
+    """Yield those options in their order. The value of a bare name is None."""
     section = ""
     for line in text.split("\n"):
         line = line.strip()
@@ -28,9 +33,20 @@ def parse_option_file(text: str, sections: Container[str] = SECTIONS) -> dict[st
         if line.startswith("["):
             section = line[1:].partition("]")[0].strip().lower()
         elif section in sections:
-            name, _equals, value = _BEFORE_COMMENT.findall(line)[0].partition("=")
-            options[name.strip().replace("-", "_").lower().removeprefix("loose_")] = _unquote(value.strip())
-    return options
+            name, equals, value = _BEFORE_COMMENT.findall(line)[0].partition("=")
+            name = name.strip().replace("-", "_").lower().removeprefix("loose_")
+            yield name, _unquote(value.strip()) if equals else None
+
+
+def fallback_path(first: str) -> str:
+    """Return the file that leads mysqld's unit to the collection's settings while ``first``, its my.cnf, does not."""
+    return os.path.join(os.path.dirname(first), "lossless-fallback", "my.cnf")
+
+
+def read_server_options(first: str) -> dict[str, str]:
+    """Return the options that mysqld's unit gets from this my.cnf and its fallback."""
+    pieces = (text for path in (first, fallback_path(first)) for _path, text in read_with_includes(path, {}))
+    return parse_option_file("\n".join(pieces))
 
 
 def _unquote(value: str) -> str:

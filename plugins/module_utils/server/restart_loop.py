@@ -89,10 +89,10 @@ def answer(options: Mapping[str, str], cause: str, seconds: float) -> None:
     payload = struct.pack("<BH", 0xFF, _SERVER_LOST) + f"#HY000{MARK}: {cause[: 2 * _LONGEST]}".encode()
     with contextlib.ExitStack() as stack:
         listeners = []
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError, KeyError):
             family, *_rest, address = min(socket.getaddrinfo(options["admin_address"], int(options["admin_port"])))
             listeners.append(stack.enter_context(socket.create_server(address, family=family)))
-        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as probe:
+        with contextlib.suppress(OSError, KeyError), socket.socket(socket.AF_UNIX) as probe:
             if probe.connect_ex(options["socket"]) and os.path.exists(options["socket"]):
                 os.unlink(options["socket"])
             listeners.append(stack.enter_context(socket.create_server(options["socket"], family=socket.AF_UNIX)))
@@ -114,8 +114,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     if args.show:
         sys.stdout.write("".join(_recorded(args.state)[-1:]).partition(" ")[2])
     elif has_failed(os.environ):
-        pieces = option_files.read_with_includes(args.option_file, {})
-        options = option_files.parse_option_file("\n".join(text for _path, text in pieces))
+        options = option_files.read_server_options(args.option_file)
         cause = _read_cause(options, os.environ)
         if record(args.state, cause, time.monotonic()) >= _FAILURES:
             answer(options, cause, _ANSWER_FOR)

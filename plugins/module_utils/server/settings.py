@@ -52,6 +52,24 @@ class Setting:
         return _same(actual, self.expected)
 
 
+_UNITS = {"K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
+_BOOLEANS = {"ON": "1", "TRUE": "1", "YES": "1", "OFF": "0", "FALSE": "0", "NO": "0"}
+
+
+def normal(value: str) -> str:
+    """Normalise a value, so that its spellings in the option file and on the server compare equal."""
+    text = value.strip().upper()
+    if text in _BOOLEANS:
+        return _BOOLEANS[text]
+    if text[-1:] in _UNITS and text[:-1].isdigit():
+        return str(int(text[:-1]) * _UNITS[text[-1]])
+    try:
+        number = float(text)
+    except ValueError:
+        return value.strip()
+    return str(int(number)) if number.is_integer() else str(number)
+
+
 def _same(actual: str, expected: str) -> bool:
     aliases = {"1": "ON", "0": "OFF", "YES": "ON", "NO": "OFF"}
     left, right = actual.strip().upper(), expected.strip().upper()

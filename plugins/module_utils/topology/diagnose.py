@@ -12,7 +12,7 @@ from typing import Optional
 
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Reason
-from ..server import dialect, settings
+from ..server import dialect, settings, stand_in
 from ..server.settings import Drift
 from ..server.state import (
     CONNECTING,
@@ -313,7 +313,7 @@ def _reachable_verdict(server: ServerState, primary_uuid: str, errant_gtids: Gti
     if server.writable:
         return WRITABLE_STRANGER, ["it is writable but is not the primary"]
     if errant_gtids:
-        return ERRANT, [f"it has errant transactions: {errant_gtids}"]
+        return ERRANT, [f"it has errant transactions: {errant_gtids}{stand_in.explain(errant_gtids)}"]
     receiver, applier = server.receiver, server.applier
     if receiver is None or applier is None or not (receiver.source_host or receiver.source_uuid):
         if not server.executed:

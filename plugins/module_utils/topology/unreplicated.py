@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Iterable, Mapping
 
 from ..gtid import GtidSet, union
+from ..server import stand_in
 from ..server.state import Observation, ServerState, TermRow
 
 _MANUAL = "docs/import.md#repairing-an-unlogged-import"
@@ -41,12 +42,18 @@ def prevents_failover(observation: Observation, primary: ServerState, term: Term
 
 def describe(lacking: Mapping[str, GtidSet]) -> list[str]:
     """Return a sentence for each distinct gap in the result of ``by_member``."""
-    return [
-        f"the primary cannot send {gap} to {', '.join(name for name in lacking if lacking[name] == gap)}: these"
-        f" transactions are in none of its binlogs. {LOAD_THE_DUMP}. If the binlogs have expired, run the playbook"
-        " lossless.mysql_ha.site"
-        for gap in dict.fromkeys(lacking.values())
-    ]
+    gaps = dict.fromkeys(lacking.values())
+    return [_describe_gap(gap, [name for name in lacking if lacking[name] == gap]) for gap in gaps]
+
+
+def _describe_gap(gap: GtidSet, names: list[str]) -> str:
+    lack = f"the primary cannot send {gap}{stand_in.explain(gap)} to {', '.join(names)}"
+    if stand_in.among(gap):
+        return f"{lack}. Clone the database servers among them with the playbook lossless.mysql_ha.rebuild"
+    return (
+        f"{lack}: these transactions are in none of its binlogs. {LOAD_THE_DUMP}. If the binlogs have expired, run the"
+        " playbook lossless.mysql_ha.site"
+    )
 
 
 def missing_on_elected(term: TermRow, elected: ServerState, held: Iterable[ServerState]) -> GtidSet:

@@ -46,6 +46,16 @@
         owner: root
         group: root
         mode: "0644"
+      - path: /etc/systemd/system/lossless-mysql-ha-inspection.service
+        content: "{{ lookup('ansible.builtin.template', 'inspection.service.j2') }}"
+        owner: root
+        group: root
+        mode: "0644"
+      - path: "{{ __server_settings_check }}"
+        content: "{{ lookup('ansible.builtin.template', 'mysql-ha-settings.j2') }}"
+        owner: root
+        group: root
+        mode: "0755"
       - path: "{{ __server_config }}"
         content: "{{ lookup('ansible.builtin.template', 'lossless.cnf.j2') }}"
         owner: root

@@ -15,6 +15,7 @@
       version: [env, "PATH={{ __server_mysqld_paths | map('dirname') | join(':') }}", mysqld, --no-defaults, --version]
       pymysql: ["{{ server_python }}", -c, "import pymysql; print(*pymysql.VERSION[:3], sep='.')"]
       access: "{{ __server_adopt_command + ['--check'] }}"
+      alternative: [update-alternatives, --query, my.cnf]
       options: [my_print_defaults, mysqld, server]
       # mysqld ignores an option file that is unreadable or world-writable, and everything that the file includes.
       ignored_files: [runuser, -u, mysql, --, find, -L, "{{ __server_first_config }}", "{{ __server_config | dirname }}",

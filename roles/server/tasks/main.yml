@@ -25,6 +25,12 @@
     - name: Configure and start
       when: not server_is_new | bool
       block:
+        - name: Keep other packages from repointing my.cnf
+          ansible.builtin.include_tasks: alternative.yml
+          when:
+            - ansible_facts.os_family == 'Debian' and __server_host.commands.alternative.rc == 0
+            - "'Status: manual' not in __server_host.commands.alternative.stdout or not __server_is_included | bool"
+
         - name: Adopt an existing server
           ansible.builtin.include_tasks: adopt.yml
           when: not __server_had_access

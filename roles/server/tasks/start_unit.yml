@@ -1,5 +1,9 @@
 ---
 # Starts mysqld, and says why if that fails. Variables: __server_start_state, __server_start_at_boot.
+- name: Start | Check the settings before stopping mysqld
+  ansible.builtin.import_tasks: check_settings.yml
+  when: __server_start_state | default('started') != 'started'
+
 # With rescue or ignore_errors, the other hosts would continue a rolling restart when this one becomes unreachable.
 - name: Start | Start or restart mysqld
   ansible.builtin.systemd_service:

@@ -24,6 +24,9 @@
       ansible.builtin.set_fact:
         __server_before: "{{ __server_status }}"
 
+    - name: Upgrade | Check the settings before the packages stop mysqld
+      ansible.builtin.import_tasks: check_settings.yml
+
     - name: Upgrade | Install the new release, whose packages start mysqld
       block:
         - name: Upgrade | Install the new release

@@ -26,6 +26,8 @@ __server_installation_options: '--(basedir|plugin[-_]dir|lc[-_]messages[-_]dir|c
 __server_library: /usr/lib/lossless-mysql-ha
 __server_package: ansible_collections.lossless.mysql_ha.plugins.module_utils
 __server_run_module: [env, "PYTHONPATH={{ __server_library }}", "{{ server_python }}", -m]
+__server_settings_check: /usr/local/bin/mysql-ha-settings
+__server_installation: "--installation {{ __server_unit }} {{ __server_mysqld }} {{ __server_config }} {{ __server_first_config }}"
 __server_adopt_command: "{{ __server_run_module + [__server_package ~ '.server.local', 'adopt', '--socket', server_socket] }}"
 # Whether the host's root user can log in: before this run, and after adopt.yml.
 __server_had_access: >-

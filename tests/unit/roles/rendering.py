@@ -64,7 +64,7 @@ REGISTERED: dict[str, Any] = {
             "/run/mysqld/mysqld.sock": {"exists": True},
         },
         "missing_packages": [],
-        "commands": {"access": {"rc": 1, "stdout": ""}},
+        "commands": {"access": {"rc": 1, "stdout": ""}, "alternative": {"rc": 2, "stdout": ""}},
     },
     "__server_mysqld": "/usr/sbin/mysqld",
     "__vip_host": {

@@ -52,6 +52,7 @@ VALUES: dict[str, Any] = {
     "__server_sets_binlog_size": True,
     "__server_compresses": False,
     "__server_first_config": "/etc/mysql/my.cnf",
+    "__server_installation": "--installation mysql /usr/sbin/mysqld zz-lossless.cnf /etc/mysql/my.cnf",
 }
 
 
