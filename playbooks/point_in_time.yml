@@ -1,5 +1,6 @@
 ---
-# Point-in-time recovery (PITR) into a separate server on the backup host. Changes neither the cluster nor the backups.
+# Point-in-time recovery (PITR) into a separate server on the backup host. Changes neither the cluster nor any backup.
+# What only the off-site copy still has is downloaded first.
 #   -e mysql_ha_restore_table=shop.orders                 search the archived binlog for changes to that table
 #   -e mysql_ha_restore_schema=shop                       or for DROP DATABASE and changes to any table of that schema
 #   -e mysql_ha_restore_before=<uuid:number>              restore to just before that transaction
@@ -29,6 +30,25 @@
     restore_asks: >-
       {{ restore_table ~ restore_schema != '' and restore_until ~ restore_through ~ restore_before == '' and restore_without | length == 0 }}
   tasks:
+    - name: Download what only the off-site copy still has
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: recall
+      vars:
+        backup_recall_since: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_since') if restore_asks else '' }}"
+      when:
+        - backup_offsite_remote | default('') != '' and restore_wanted == 'present'
+        - not restore_asks or lookup('lossless.mysql_ha.value', 'mysql_ha_restore_since') != ''
+
+    - name: Report what check mode cannot predict
+      ansible.builtin.debug:
+        msg: "NOT CHECKED: the rest depends on the download from the off-site copy."
+      when: backup_recall_pending | default(false)
+
+    - name: End the dry run
+      ansible.builtin.meta: end_host
+      when: backup_recall_pending | default(false)
+
     - name: Search the archived binlog for changes to the table
       lossless.mysql_ha.mysql_binlog_stream:
         directory: "{{ restore_repository }}"

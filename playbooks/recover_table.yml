@@ -22,6 +22,7 @@
     recover_through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
     recover_before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
     recover_without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
+    recover_has_target: "{{ recover_until ~ recover_through ~ recover_before != '' or recover_without | length > 0 }}"
     recover_into: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') }}"
     recover_backup_host: "{{ query('lossless.mysql_ha.hosts', 'backup') | first }}"
   module_defaults:
@@ -75,6 +76,17 @@
       vars:
         backup_copy: "{{ recover_into }}"
 
+    - name: Download what only the off-site copy still has
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.backup
+        tasks_from: recall
+      when: recover_has_target and backup_offsite_remote | default('') != ''
+
+    - name: Report what check mode cannot predict
+      ansible.builtin.debug:
+        msg: "NOT CHECKED: the rest depends on the download from the off-site copy."
+      when: backup_recall_pending | default(false)
+
     # Without a recovery target or transactions to exclude, the existing copy is used.
     - name: Restore the copy
       become: true
@@ -93,7 +105,7 @@
         replay: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_replay') }}"
         tables: "{{ [recover_table] | select | list }}"
         key_file: "{{ backup_key_file | default('', true) or omit }}"
-      when: recover_until ~ recover_through ~ recover_before != '' or recover_without | length > 0
+      when: recover_has_target and not backup_recall_pending | default(false)
 
     - name: Read the restored definitions
       become: true

@@ -2,6 +2,7 @@
 # Verifies a backup: restores it on the backup host, compares every row with the live cluster, and removes the copy.
 # Does not change the cluster. The play fails unless the verdict is pass.
 #   -e mysql_ha_verify_backup=20261223T011500Z-clone    verify that backup; by default the next one that is due
+#   -e mysql_ha_verify_backup=offsite                   download the newest backup, and verify the off-site copy alone
 - name: Load the inventory variables
   hosts: all
   gather_facts: false

@@ -89,6 +89,10 @@ encryption_keys:
       binlog_files: 12
       full_backups: [20261223T011500Z-clone]
       line: "key 5f1c9a0be4d27c63 (current): binlog files: 12, full backups: 1 (newest: 20261223T011500Z-clone)"
+public_keys:
+  description: The public key that verifies the signatures of each key, by key ID. These are not secret.
+  returned: success
+  type: dict
 restart_archiver:
   description: Whether the binlog archiver must be restarted to use the current key.
   returned: success

@@ -137,6 +137,7 @@ restored:
     - C(definitions) has a sentence for each definition in a dump that differs from the source, or may.
     - C(ends_early) gives the reason why a restore without a target lacks later transactions, such as a binlog gap.
     - C(warnings) names the backups that were skipped and why, and says if the one used had failed verification.
+    - C(authenticated) is whether the key has verified the signatures of the manifest and of the binlog index.
     - C(tables) lists the tables of a partial copy, and is otherwise empty.
     - >-
       C(prepared_xa) lists the XIDs of the XA transactions that are prepared in the copy, as C(XA COMMIT) takes them.

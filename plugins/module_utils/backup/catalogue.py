@@ -62,6 +62,7 @@ class BackupEntry:
 
     ``proven_at``: when it last passed restore verification; ``verdict``: the result of the last attempt.
     ``timeline``: the one on which it was taken; ``serves``: those that can be restored from it.
+    ``signed``: its manifest has a signature, which every restore verifies.
     """
 
     name: str
@@ -77,6 +78,7 @@ class BackupEntry:
     problem: str = ""
     timeline: int = 1
     serves: tuple[int, ...] = ()
+    signed: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -213,6 +215,7 @@ def _entry(full: FullBackup, timeline: int, ranges: Mapping[int, Mapping[str, Re
         problem=full.problem,
         timeline=timeline,
         serves=tuple(spans),
+        signed=bool(manifest.signature),
     )
 
 

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Mapping, Optional, Union
+from typing import Any, Container, Iterable, Mapping, Optional, Union
 
 from ..gtid import EMPTY, GtidSet
 from .index import Closed, Entry, Epoch, Removed, Timeline
@@ -99,6 +99,8 @@ class Offsite:
     :param trouble: the error, or empty.
     :param rpo_limit_s: the configured off-site RPO in seconds; 0 if there is none.
     :param rpo_s: in the catalogue, the measured off-site RPO: the age of ``through``; None if nothing is restorable.
+    :param history: the backups and times that the remote has: see ``offsite/survey``.
+    :param verification: the last restore from the off-site copy alone: see ``verification/offsite``.
     """
 
     at: float
@@ -108,6 +110,20 @@ class Offsite:
     trouble: str = ""
     rpo_limit_s: float = 0.0
     rpo_s: Optional[float] = None
+    history: Optional[Mapping[str, Any]] = None
+    verification: Optional[Mapping[str, Any]] = None
+
+
+@dataclasses.dataclass(frozen=True)
+class Recalled:
+    """What retention had removed and a download has brought back. It stays at least until the Unix time ``until``.
+
+    :param files: binlog files, as (epoch, name on the source).
+    """
+
+    fulls: frozenset[str] = frozenset()
+    files: frozenset[tuple[str, str]] = frozenset()
+    until: float = 0.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -128,6 +144,7 @@ class Contents:
     damages: tuple[Damage, ...] = ()
     failed: tuple[Failed, ...] = ()
     offsite: Optional[Offsite] = None
+    recalled: Recalled = Recalled()
 
     def with_problems(self, problems: Mapping[str, str]) -> Contents:
         """Return the contents with these problems, by the name of their backup."""
@@ -144,11 +161,13 @@ class Contents:
         return frozenset((entry.epoch, entry.file) for entry in self.entries if isinstance(entry, Removed))
 
 
-def without_removed(entries: Iterable[Entry]) -> tuple[Entry, ...]:
+def without_removed(entries: Iterable[Entry], available: Container[tuple[str, str]] = ()) -> tuple[Entry, ...]:
     """Drop removed files from an index, except the last one with transactions, where the retained binlog starts.
 
     This keeps the memory for an index of many years proportional to the files that exist. Timelines are inferred
     first, because that needs the whole index.
+
+    :param available: files that do not count as removed, as (epoch, name on the source).
     """
     found: dict[tuple[str, str], Union[Epoch, Closed, Timeline]] = {}
     last: Optional[Removed] = None
@@ -163,7 +182,7 @@ def without_removed(entries: Iterable[Entry]) -> tuple[Entry, ...]:
         if isinstance(entry, Closed):
             found[key] = entry
             continue
-        removed_file = found.get(key)
+        removed_file = None if key in available else found.get(key)
         if not isinstance(removed_file, Closed) or (last is not None and key == (last.epoch, last.file)):
             continue
         if not removed_file.gtids:

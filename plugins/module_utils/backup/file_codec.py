@@ -47,6 +47,7 @@ __all__ = [
     "name_suffixes",
     "read_chunks",
     "read_key",
+    "require_libraries",
 ]
 
 FRAME = 1 << 20
@@ -106,7 +107,7 @@ class Writer:
         :param hash_input: the caller needs ``sha256``.
         :raises HaError: ``zstd_missing``, ``cryptography_missing``.
         """
-        _require(codec.compress, encrypted=codec.key is not None)
+        require_libraries(codec.compress, encrypted=codec.key is not None)
         self._handle = handle
         self._compress = codec.compress
         self._buffer = bytearray()
@@ -232,7 +233,7 @@ def read_chunks(
         ``stored_unreadable``, ``zstd_missing``, ``cryptography_missing``; for an old key, as ``read_key``.
     """
     encrypted = path.endswith(ENC)
-    _require(path.endswith(ZST), encrypted=encrypted)
+    require_libraries(path.endswith(ZST), encrypted=encrypted)
     try:
         with io.BufferedReader(_TappedFile(path, tap)) if tap else open(path, "rb", buffering=FRAME) as file:
             if encrypted:
@@ -290,7 +291,7 @@ def _decrypted(file: BinaryIO, given: Optional[bytes], unfinished: bool) -> Iter
     key = None if given is None else find_key(given, identifier)
     if key is None:
         raise key_not_available(file.name, [identifier], given)
-    _require(bool(flags & _COMPRESSED), encrypted=True)
+    require_libraries(bool(flags & _COMPRESSED), encrypted=True)
     cipher, last = _Cipher(key, header), False
     while not last:
         begin = file.tell()
@@ -376,7 +377,7 @@ def _damaged(file: BinaryIO, offset: int, why: str) -> HaError:
     )
 
 
-def _require(compressed: bool, *, encrypted: bool) -> None:
+def require_libraries(compressed: bool, *, encrypted: bool) -> None:
     if compressed and zstd.zstd is None:
         raise HaError(
             "zstd_missing",

@@ -141,12 +141,11 @@ def line(entry: Entry, before: str) -> str:
     return json.dumps({"kind": _NAMES[type(entry)], **values, "before": before}, ensure_ascii=False)
 
 
-def entries(lines: Iterable[str]) -> Iterator[Entry]:
-    """Parse index lines and verify their checksum chain.
+def entries(lines: Iterable[str], before: str = "") -> Iterator[Entry]:
+    """Parse index lines and verify their checksum chain. ``before``: as for ``line``.
 
     :raises HaError: ``index_broken``, with the number of the first invalid line.
     """
-    before = ""
     for number, text in enumerate(lines, 1):
         try:
             found = json.loads(text)

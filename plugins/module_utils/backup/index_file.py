@@ -9,18 +9,19 @@ from __future__ import annotations
 
 import fcntl
 import os
-from typing import Iterable
+from typing import Iterable, Optional
 
 from .. import durable_file
 from ..errors import os_error
-from . import index
+from . import index, signature
 from .repository import Repository
 from .repository_reader import INDEX
 
 
-def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
+def append(repository: Repository, entries: Iterable[index.Entry], key: Optional[bytes] = None) -> None:
     """Append entries and sync them to disk. Waits for a concurrent append, which takes milliseconds.
 
+    :param key: signs each line, and through the checksums all lines before it.
     :raises HaError: ``index_unwritable``; none of the entries was appended.
     """
     path = os.path.join(repository.stream, INDEX)
@@ -32,7 +33,7 @@ def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
             before = _last_digest(handle)
             lines = []
             for entry in entries:
-                lines.append(index.line(entry, before))
+                lines.append(signature.sign_json(key, repository.cluster, signature.INDEX, index.line(entry, before)))
                 before = index.digest(lines[-1])
             file.append("".join(f"{line}\n" for line in lines))
             durable_file.sync_directory(repository.stream)

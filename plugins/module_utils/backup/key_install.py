@@ -22,7 +22,8 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 from .. import durable_file
 from ..errors import HaError
 from ..fault_points import reach
-from . import key_usage, keyring
+from . import key_usage, keyring, signature
+from .file_codec import HAS_CRYPTOGRAPHY
 from .key_plan import KeyFacts, objection
 from .key_usage import Usage
 from .keyring import key_id
@@ -63,11 +64,12 @@ def install(request: Request, *, check_only: bool) -> Report:
     try:
         with _locked(request.key_file) if request.key_file else contextlib.nullcontext():
             installed = keyring.read_key_if_exists(request.key_file, private=False) if request.key_file else None
+            retained = list(_retained(request.key_file))
             facts = KeyFacts(
                 request.key_file,
                 request.directory,
                 installed=key_id(installed) if installed else "",
-                retained=frozenset(_retained(request.key_file)),
+                retained=frozenset(map(key_id, retained)),
                 given=key_id(given) if given else "",
                 given_old=frozenset(map(key_id, old)),
                 needed=frozenset(filter(None, usage)),
@@ -86,7 +88,11 @@ def install(request: Request, *, check_only: bool) -> Report:
             evidence={"path": request.key_file, "errno": error.errno},
             next_step="Check that the file system is writable and has free space, and run this again as root.",
         ) from error
-    return _report(facts, usage, changes)
+    report = _report(facts, usage, changes)
+    # In check mode, the role has yet to install that package.
+    keys = filter(None, (given, installed, *old, *retained)) if HAS_CRYPTOGRAPHY else ()
+    public_keys = {key_id(key): signature.public_key(key) for key in sorted(keys, key=key_id)}
+    return dataclasses.replace(report, values={**report.values, "public_keys": public_keys})
 
 
 def _parse(text: str, name: str) -> bytes:
@@ -112,12 +118,13 @@ def _locked(key_file: str) -> Iterator[None]:
         os.close(handle)
 
 
-def _retained(key_file: str) -> Iterator[str]:
-    """Yield the IDs of the old keys on the host."""
+def _retained(key_file: str) -> Iterator[bytes]:
+    """Yield the old keys on the host."""
     if not key_file:
         return
     for path in Path(keyring.old_keys_directory(key_file)).glob("?" * 16 + keyring.ENDING):
-        identifier = key_id(keyring.read_key(str(path), private=False))
+        key = keyring.read_key(str(path), private=False)
+        identifier = key_id(key)
         if identifier != path.stem:
             right = keyring.old_key_path(key_file, identifier)
             raise HaError(
@@ -126,7 +133,7 @@ def _retained(key_file: str) -> Iterator[str]:
                 evidence={"path": str(path)},
                 next_step=f"Rename it: mv --backup=numbered {shlex.quote(str(path))} {shlex.quote(right)}",
             )
-        yield identifier
+        yield key
 
 
 class _Installer:

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """``left_offsite.json``: the backups and binlog files that a partial download left in the off-site copy.
 
-They are not damage. Nor are they recorded as removed: that record would be uploaded, and hide them from every later
-download.
+They are not damage. Nor are they recorded as removed: retention has not judged the backups that need them.
 """
 
 from __future__ import annotations

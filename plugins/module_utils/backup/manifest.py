@@ -13,6 +13,8 @@ from typing import Any, Iterable, Mapping, NoReturn, Optional, Sequence
 
 from ..errors import HaError, defect
 from ..gtid import GtidSet
+from .field_types import has_valid_fields
+from .names import is_safe_path
 
 FORMAT = 2
 """Format 2 adds ``File.offset`` and ``File.sparse_size``. A backup that needs neither is written in format 1."""
@@ -83,6 +85,7 @@ class Manifest:
     :param disabled_events: schema and name of the events that were disabled on the primary.
     :param needs_keyring: the source had encrypted tablespaces or an encrypted redo log.
     :param hole_size: the bytes of ``data_size`` that are holes of sparse files.
+    :param signature: as read, and not verified: see ``signature``.
     """
 
     name: str
@@ -106,6 +109,7 @@ class Manifest:
     disabled_events: tuple[tuple[str, ...], ...] = ()
     needs_keyring: bool = False
     hole_size: int = 0
+    signature: str = dataclasses.field(default="", compare=False)
 
     @property
     def is_summary(self) -> bool:
@@ -135,6 +139,7 @@ def text(manifest: Manifest) -> str:
     """Format a manifest. ``parse_summary`` relies on the indentation and on the order of the keys."""
     form = FORMAT if any(file.offset is not None or file.sparse_size for file in manifest.files) else 1
     values = {"format": form, **vars(manifest), "gtids": str(manifest.gtids)}
+    del values["signature"]
     found = bytearray()
     # json.dumps would hold every token in a list.
     for token in json.JSONEncoder(indent=1, default=_fields).iterencode(values):
@@ -188,6 +193,22 @@ def parse(found: str) -> Manifest:
         raise HaError("manifest_broken", f"a backup's manifest cannot be read: {error}") from error
 
 
+def objection(found: Manifest) -> str:
+    """Return why no release can have written this manifest, which must then not be obeyed; or ""."""
+    is_typed = all(map(has_valid_fields, (found, *found.files))) and isinstance(found.settings, Mapping)
+    if not is_typed or found.method not in METHODS:
+        return "its manifest has an invalid value"
+    for name, value in found.settings.items():
+        if name not in SETTINGS or "../" in str(value):
+            return f"its manifest sets the mysqld option {name[:100]!r} in a way that is not allowed"
+    for file in found.files:
+        if not is_safe_path(file.path):
+            return f"its manifest lists an invalid path {file.path[:100]!r}"
+        if found.encrypted and not file.path.endswith(".enc"):
+            return f"it is encrypted, but its manifest lists the unencrypted file {file.path[:100]!r}"
+    return ""
+
+
 def proofs_of(name: str) -> str:
     """Return the name of a backup's verification log in ``full/``. It is outside the backup, which is immutable."""
     return f"{name}{PROOFS}"
@@ -200,6 +221,7 @@ def proof_line(proof: Proof) -> str:
 def proofs(lines: Iterable[str]) -> tuple[Proof, ...]:
     """:raises HaError: ``manifest_broken``."""
     try:
-        return tuple(Proof(**json.loads(each)) for each in lines)
-    except (ValueError, TypeError) as error:
+        found = (json.loads(each).items() for each in lines)
+        return tuple(Proof(**{key: value for key, value in each if key != "signature"}) for each in found)
+    except (ValueError, TypeError, AttributeError) as error:
         raise HaError("manifest_broken", f"a backup's verification log cannot be read: {error}") from error

@@ -28,7 +28,7 @@ from ..errors import HaError, directory_error
 from ..refusal import Refusal
 from ..service_log import log_plain
 from ..service_runner import argument_parser
-from . import index_file, left_offsite, manifest, manifest_file, settings
+from . import index_file, left_offsite, manifest, manifest_file, recalled, settings
 from .contents import Contents
 from .index import Closed, Removed
 from .repository import FULL, Repository, shared
@@ -61,8 +61,9 @@ def remove(
             _complete_interrupted(repository, before)
             for expired in found.fulls:
                 _remove_full(repository, expired, now)
-            if found.files:
-                _remove_files(repository, found.files, now, append)
+            files = _remove_recalled(repository, found)
+            if files:
+                _remove_files(repository, files, now, append)
         except OSError as error:
             next_step = "Fix the error and run it again: it resumes where it stopped."
             raise directory_error("removal_failed", repository.directory, error, next_step) from error
@@ -79,20 +80,25 @@ def _planned(repository: Repository, policy: Policy, now: float) -> tuple[Plan, 
     found = plan(contents, policy, now)
     if isinstance(found, Refusal):
         raise found.as_error()
-    # Recording a file as removed would hide it from every later download.
+    # A backup that was left off-site still needs these.
     left = left_offsite.read(repository).files
     here = (f for f in found.files if (f.epoch, f.file) not in left or (f.epoch, f.stored) not in contents.absent)
     found = dataclasses.replace(found, files=tuple(here))
     if not shared(repository.stream):
         return found, math.inf
     before = _oldest_retained_start(contents, found)
-    files = itertools.takewhile(lambda file: _is_older(repository, file, before), found.files)
+    # A recalled file has the time of its download.
+    files = itertools.takewhile(
+        lambda file: (file.epoch, file.file) in contents.recalled.files or _is_older(repository, file, before),
+        found.files,
+    )
     return dataclasses.replace(found, files=tuple(files)), before
 
 
 def _oldest_retained_start(contents: Contents, found: Plan) -> float:
-    """Return the start time of the oldest retained backup."""
-    retained = (full.manifest.started_at for full in contents.fulls if full.name in found.kept and not full.problem)
+    """Return the start time of the oldest backup that is retained with its binlog."""
+    names = found.kept.keys() - found.standalone
+    retained = (full.manifest.started_at for full in contents.fulls if full.name in names and not full.problem)
     return min(retained, default=-math.inf)
 
 
@@ -108,11 +114,11 @@ def _complete_interrupted(repository: Repository, before: float) -> None:
         if name.endswith(REMOVED_SUFFIX):
             _delete_renamed(repository, name)
     existing: dict[tuple[str, str], Closed] = {}
-    index = os.path.join(repository.stream, INDEX)
+    index, downloaded = os.path.join(repository.stream, INDEX), recalled.read(repository).files
     for entry in entries(index) if os.path.exists(index) else ():
         if isinstance(entry, Closed) and os.path.exists(os.path.join(repository.stream, entry.epoch, entry.stored)):
             existing[entry.epoch, entry.file] = entry
-        elif isinstance(entry, Removed):
+        elif isinstance(entry, Removed) and (entry.epoch, entry.file) not in downloaded:
             file = existing.get((entry.epoch, entry.file))
             if file is not None and _is_older(repository, file, before):
                 _unlink(repository, file)
@@ -139,6 +145,19 @@ def _delete_renamed(repository: Repository, name: str) -> None:
     shutil.rmtree(os.path.join(repository.full, name))
     with contextlib.suppress(FileNotFoundError):
         os.unlink(os.path.join(repository.full, manifest.proofs_of(name[: -len(REMOVED_SUFFIX)])))
+
+
+def _remove_recalled(repository: Repository, found: Plan) -> list[Closed]:
+    """Delete the expired files that the index lists as removed already, and return the others."""
+    before = recalled.read(repository)
+    again = {(file.epoch, file.file): file for file in found.files if (file.epoch, file.file) in before.files}
+    fulls = before.fulls - {each.name for each in found.fulls}
+    after = dataclasses.replace(before, fulls=fulls, files=before.files.difference(again))
+    if after != before:
+        recalled.write(repository, after)
+    for file in again.values():
+        _unlink(repository, file)
+    return [file for file in found.files if (file.epoch, file.file) not in again]
 
 
 def _remove_files(repository: Repository, files: Sequence[Closed], now: float, append: Append) -> None:

@@ -13,14 +13,18 @@ from .. import durable_file
 from ..coerce import real
 from ..errors import HaError
 from ..gtid import GtidSet
-from . import index, manifest, manifest_file, schedule
-from .contents import Contents, Damage, FullBackup, Offsite, RemovedBackup, Status, without_removed
+from . import index, manifest, manifest_file, recalled, schedule
+from .contents import Contents, Damage, FullBackup, Offsite, Recalled, RemovedBackup, Status, without_removed
 from .repository import FULL, OFFSITE, STREAM, Repository, shared
 
 INDEX = "index.jsonl"
 STATUS = "status.json"
 REMOVED_LOG = "removed.jsonl"
 """In ``full/``: one line per full backup that retention removed."""
+HISTORY = "history.json"
+"""In ``offsite/``: what the remote can restore."""
+OFFSITE_VERIFICATION = "offsite-verification.json"
+"""In ``full/``: the result of the last verification from the off-site copy."""
 REMOVED_SUFFIX = ".removed"
 """Suffix of the directory of a removed backup whose files have yet to be deleted."""
 
@@ -37,7 +41,8 @@ class Reader:
 
     def __init__(self, repository: Repository) -> None:
         self._repository = repository
-        self._seen: tuple[int, ...] = ()
+        self._seen: tuple[object, ...] = ()
+        self._recalled = Recalled()
         self._entries: tuple[index.Entry, ...] = ()
         self._broken: Optional[HaError] = None
         self._damages: list[Damage] = []
@@ -47,6 +52,7 @@ class Reader:
     def read(self) -> Contents:
         """Return the current contents."""
         self._damages, self.is_transferring = [], False
+        self._recalled = self._try(recalled.NAME, lambda _path: recalled.read(self._repository)) or Recalled()
         kept = self._index()
         return Contents(
             cluster=self._repository.cluster,
@@ -58,6 +64,7 @@ class Reader:
             failed=tuple(self._failed()),
             damages=tuple(self._damages),
             offsite=self._offsite(),
+            recalled=self._recalled,
         )
 
     def _path(self, *parts: str) -> str:
@@ -85,11 +92,25 @@ class Reader:
             whole_at = None if found["whole_at"] is None else _number(found["whole_at"])
             through, behind = _number(found["through"]), int(_number(found["behind"]))
             limit = _number(found.get("rpo_limit_s") or 0)
-            return Offsite(_number(found["at"]), whole_at, through, behind, str(found["trouble"]), limit)
+            return Offsite(
+                _number(found["at"]),
+                whole_at,
+                through,
+                behind,
+                str(found["trouble"]),
+                limit,
+                history=self._report(OFFSITE, HISTORY),
+                verification=self._report(FULL, OFFSITE_VERIFICATION),
+            )
         except FileNotFoundError:
             return None
         except (OSError, ValueError, TypeError, KeyError) as error:
             return Offsite(0.0, trouble=f"the status of the off-site copy cannot be read: {error}")
+
+    def _report(self, *parts: str) -> Optional[dict[str, Any]]:
+        with contextlib.suppress(OSError, ValueError, TypeError), open(self._path(*parts), "rb") as file:
+            return dict(json.load(file))
+        return None
 
     # --- the archived binlog -----------------------------------------------------------------------------------------
     def _index(self) -> tuple[index.Entry, ...]:
@@ -105,11 +126,11 @@ class Reader:
         except FileNotFoundError:
             self._seen, self._entries, self._broken = (), (), None
             return
-        seen = (info.st_ino, info.st_size, info.st_mtime_ns)
+        seen = (info.st_ino, info.st_size, info.st_mtime_ns, self._recalled.files)
         if seen == self._seen:
             return
         self._broken = None
-        self._entries = without_removed(self._trusted_entries(path))
+        self._entries = without_removed(self._trusted_entries(path), self._recalled.files)
         self._seen = seen
 
     def _trusted_entries(self, path: str) -> Iterator[index.Entry]:

@@ -8,6 +8,9 @@ backup before a gap in which the retention period starts, and all archived binlo
 The rules on numbers of backups apply to the current timeline. A replaced timeline stays restorable until its end is
 ``days`` old; without ``days``, until it is older than the retained backups. What the current one inherits stays.
 
+Weekly, monthly and yearly backups are kept without the binlog after them. What was downloaded for a restore is kept
+for some days.
+
 Days are counted back from the newest archived transaction, not from today. So nothing expires because archiving stops
 or a clock jumps.
 """
@@ -15,11 +18,14 @@ or a clock jumps.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import math
 from typing import Collection, Iterable, Mapping, Optional, Sequence, Union
 
+from ..coerce import utc
 from ..refusal import Reason, Refusal
-from .contents import PASS, Contents, FullBackup
+from . import long_term
+from .contents import PASS, Contents, FullBackup, Recalled
 from .coverage import ArchivedBinlog, TimeRange, ranges_by_timeline, uncovered_ranges, union
 from .index import Closed
 
@@ -31,11 +37,15 @@ class Policy:
     """A retention policy. ``fulls``: minimum number of full backups; ``days``: retention period; 0 disables a rule.
 
     :param promise: the PITR window in days. Retention must keep at least that much.
+    :param weekly: the number of weeks of which one full backup is kept; likewise ``monthly`` and ``yearly``.
     """
 
     fulls: int = 0
     days: float = 0.0
     promise: float = 0.0
+    weekly: int = 0
+    monthly: int = 0
+    yearly: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,17 +58,21 @@ class ExpiredBackup:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What to remove, oldest first. ``kept``: the reason for each retained full backup."""
+    """What to remove, oldest first. ``kept``: the reason for each retained full backup.
+
+    :param standalone: the retained backups that keep no binlog from being removed.
+    """
 
     fulls: tuple[ExpiredBackup, ...]
     files: tuple[Closed, ...]
     kept: Mapping[str, str]
+    standalone: frozenset[str] = frozenset()
 
 
 def policy_errors(policy: Policy) -> tuple[Reason, ...]:
     """Return the reasons why a policy is invalid; empty if it is valid."""
     found = []
-    if policy.fulls < 0 or policy.days < 0 or policy.promise < 0:
+    if min(dataclasses.astuple(policy)) < 0:
         found.append(_invalid_policy("a number of backups or days is less than 0", "Set it to 0 or more."))
     elif not policy.fulls and not policy.days:
         found.append(
@@ -119,13 +133,29 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     for full in contents.fulls:
         if full.problem and full.manifest.finished_at >= oldest:
             kept[full.name] = f"needs attention: {full.problem}"
+    retained = [full for full in contents.fulls if full.name in kept and not full.problem]
+    held = contents.recalled if now < contents.recalled.until else Recalled()
+    files = tuple(file for file in stream.unneeded(retained, live) if (file.epoch, file.file) not in held.files)
+    standalone = {name: why for name, why in _standalone(contents, held, policy, now).items() if name not in kept}
+    kept.update(standalone)
     expired = [
         ExpiredBackup(full.name, found.get(full.name, TimeRange(full.manifest.finished_at, full.manifest.finished_at)))
         for full in contents.fulls
         if full.name not in kept
     ]
-    retained = [full for full in contents.fulls if full.name in kept and not full.problem]
-    return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained, live), kept)
+    return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), files, kept, frozenset(standalone))
+
+
+def _standalone(contents: Contents, held: Recalled, policy: Policy, now: float) -> dict[str, str]:
+    """Return the long-term backups and those downloaded for a restore, each with the reason."""
+    choose = functools.partial(
+        long_term.choose, now=now, weekly=policy.weekly, monthly=policy.monthly, yearly=policy.yearly
+    )
+    why = f"downloaded from the off-site copy, and kept until {utc(held.until)}"
+    kept = {full.name: why for full in contents.fulls if full.name in held.fulls}
+    # A missing file may come back from the off-site copy, and the period may have no other backup.
+    kept.update(choose(dataclasses.replace(full, problem="") for full in contents.fulls))
+    return {**kept, **choose(contents.fulls)}
 
 
 def relied_on(contents: Contents, unchecked: Collection[str], policy: Policy, now: float) -> Optional[FullBackup]:

@@ -23,6 +23,9 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "promise_days": (NUMBER, PROMISE),
     "keep_days": (NUMBER, None),
     "keep_fulls": (int, 0),
+    "keep_weekly": (int, 0),
+    "keep_monthly": (int, 0),
+    "keep_yearly": (int, 0),
     "listen_address": (str, "127.0.0.1"),
     "listen_port": (int, PORT),
     "token": (str, ""),
@@ -70,7 +73,14 @@ def load(path: str) -> Settings:
         raise document.invalid(("token_file",), "set only one of token and token_file")
     token = read_private(found["token_file"], _MISSING_HINT).rstrip("\n") if found["token_file"] else found["token"]
     days = found["promise_days"] if found["keep_days"] is None else found["keep_days"]
-    policy = Policy(found["keep_fulls"], float(days), float(found["promise_days"]))
+    policy = Policy(
+        found["keep_fulls"],
+        float(days),
+        float(found["promise_days"]),
+        found["keep_weekly"],
+        found["keep_monthly"],
+        found["keep_yearly"],
+    )
     reasons = policy_errors(policy)
     if reasons:
         raise HaError(reasons[0].code, f"{path}: {reasons[0].message}", next_step=reasons[0].next_step)

@@ -28,11 +28,15 @@ def suits_donor(full: FullBackup) -> bool:
 
 
 def by_preference(fulls: Sequence[FullBackup]) -> list[FullBackup]:
-    """Sort the best first: the newest, with a bonus for verified ones. Those that failed verification come last."""
+    """Sort the best first: the newest, with a bonus for verified ones.
+
+    Unsigned ones, whose times and results anyone could have written, follow. Those that failed verification come last.
+    """
     return sorted(
         fulls,
         key=lambda full: (
             failed_verification(full) is not None,
+            not full.manifest.signature,
             -full.manifest.finished_at - (0.0 if full.proven_at is None else VERIFIED_BONUS),
             _FASTEST.index(full.manifest.method),
         ),

@@ -12,26 +12,32 @@ import dataclasses
 import json
 import os
 import sys
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..backup import programs
 from ..backup.contents import Contents, FullBackup
+from ..backup.coverage import ArchivedBinlog
+from ..backup.index import Closed
 from ..backup.offsite import config
-from ..backup.offsite.bring import ALL, NEWEST, RepositoryDownload, Wanted
-from ..backup.offsite.download_plan import require_backup
+from ..backup.offsite.bring import ALL, NEWEST, RETAINED, RepositoryDownload, Wanted
+from ..backup.offsite.download_plan import following_files, require_backup
+from ..backup.offsite.remote_contents import Trust
 from ..config_file import Document, Kind
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server.dialect import version_tuple
 from ..service_log import log_plain
-from .plan import PROGRAMS, HostFacts, RestoreSpec, decide, is_after_archive
+from . import timestamps
+from .plan import PROGRAMS, HostFacts, RestorePlan, RestoreSpec, decide, files_up_to, is_after_archive
 from .request import parse_target
-from .target import Newest
+from .target import Moment, Newest
 
 _KEYS: Mapping[str, tuple[Kind, Any]] = {
-    "scope": (str, ""),  # all, newest, or empty for what the target needs
+    "scope": (str, ""),  # all, retained, newest, or empty for what the target needs
     "accept_existing": (bool, False),
+    "only_add": (bool, False),
+    "since": (str, ""),  # for a binlog search instead of a restore
     "mirror": (bool, False),
     "surviving_logs": (bool, False),
     "until": (str, ""),
@@ -41,7 +47,7 @@ _KEYS: Mapping[str, tuple[Kind, Any]] = {
     "backup": (str, ""),
     "timeline": (int, 0),
 }
-_SCOPES = {"all": ALL, "newest": NEWEST}
+_SCOPES = {"all": ALL, "retained": RETAINED, "newest": NEWEST}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,19 +81,42 @@ class Needs:
         fallback = self._best_or_none(others) if best.proven_at is None else None
         return [full.name for full in (best, fallback) if full is not None]
 
+    def choose_files(self, contents: Contents, fulls: Sequence[FullBackup]) -> Iterator[Closed]:
+        """Yield the binlog from these backups up to the target."""
+        for full in fulls:
+            try:
+                plan = self._plan(dataclasses.replace(contents, fulls=(full,)))
+            except HaError:  # only surviving logs reach the target
+                yield from following_files(contents, [full])
+                continue
+            yield from (file.entry for file in files_up_to(plan.files, self.spec.target) if file.entry)
+            if isinstance(self.spec.target, Moment) and self.spec.target.at / 1e6 < full.manifest.finished_at:
+                # Only the file before it shows since when the backup's state held.
+                files = (file.entry for file in ArchivedBinlog(contents, plan.timeline).files() if file.entry)
+                yield from [file for file in files if file.gtids and file.gtids <= full.manifest.gtids][-1:]
+
+    def as_wanted(self) -> Wanted:
+        return Wanted(self.choose, self.suffices, choose_files=self.choose_files)
+
     def suffices(self, contents: Contents) -> bool:
         """Return whether a repository has a backup for the target that has not failed."""
         best = self._best_or_none(contents)
-        return best is not None and (best.proven_at is not None or not any(proof.tried for proof in best.proofs))
+        if best is None or self.without & best.manifest.gtids:
+            return False
+        return best.proven_at is not None or not any(proof.tried for proof in best.proofs)
 
     def _best(self, contents: Contents) -> FullBackup:
+        name = self._plan(contents).full.name
+        return next(full for full in contents.fulls if full.name == name)
+
+    def _plan(self, contents: Contents) -> RestorePlan:
         versions = [full.manifest.server_version for full in contents.fulls] + [e.version for e in contents.epochs]
         mysqld = self.mysqld or max(versions, key=version_tuple, default="")
         # The restore checks its disk space and the key itself.
         verdict = decide(contents, self.spec, HostFacts(mysqld, self.loaders, sys.maxsize, True), self.without)
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
-        return next(full for full in contents.fulls if full.name == verdict.full.name)
+        return verdict
 
     def _best_or_none(self, contents: Contents) -> Optional[FullBackup]:
         try:
@@ -96,8 +125,21 @@ class Needs:
             return None
 
 
+def for_search(since: int) -> Wanted:
+    """Ask for the binlog from this time on, in microseconds since the epoch, and for no backup."""
+
+    def files(contents: Contents, _fulls: Sequence[FullBackup] = ()) -> list[Closed]:
+        return [entry for entry in contents.entries if isinstance(entry, Closed) and entry.last >= since]
+
+    def suffices(contents: Contents) -> bool:
+        removed, absent = contents.removed, contents.absent
+        return not any((f.epoch, f.file) in removed or (f.epoch, f.stored) in absent for f in files(contents))
+
+    return Wanted(lambda _contents: (), suffices, choose_files=files)
+
+
 def _wanted(values: Mapping[str, Any]) -> Wanted:
-    found = _SCOPES.get(values["scope"])
+    found = for_search(timestamps.parse(values["since"])) if values["since"] else _SCOPES.get(values["scope"])
     if found is None:
         target = parse_target(values["until"], values["through"], values["before"])
         spec = RestoreSpec(target, values["backup"], timeline=values["timeline"])
@@ -106,8 +148,10 @@ def _wanted(values: Mapping[str, Any]) -> Wanted:
         if programs.find("mysqld"):
             loaders = frozenset(filter(programs.find, PROGRAMS))
             needs = dataclasses.replace(needs, mysqld=programs.program_of("mysqld", "").version, loaders=loaders)
-        found = Wanted(needs.choose, needs.suffices)
-    return dataclasses.replace(found, accept_existing=values["accept_existing"], mirror=values["mirror"])
+        found = needs.as_wanted()
+    return dataclasses.replace(
+        found, accept_existing=values["accept_existing"], mirror=values["mirror"], only_add=values["only_add"]
+    )
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
@@ -120,9 +164,14 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         given = dict(document.data)
         values = document.fields(given.pop("download", {}), (), {}, _KEYS)
         if values["scope"] not in ("", *_SCOPES):
-            raise document.invalid(("download", "scope"), "backup_offsite_bring_back must be all, newest or empty")
+            raise document.invalid(
+                ("download", "scope"), "backup_offsite_bring_back must be all, retained, newest or empty"
+            )
         settings = config.parse(document, given)
-        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_plain)
+        trust = Trust(settings.public_keys, values["backup"], settings.accept_partial)
+        download = RepositoryDownload(
+            settings.directory, settings.cluster, settings.remote, report_progress=log_plain, trust=trust
+        )
         found = download.download(_wanted(values), dry_run=options.dry_run)
     except HaError as error:
         log_plain(str(error))

@@ -162,7 +162,7 @@ def _can_upgrade(mysqld: str, full: Manifest) -> bool:
     return ours[0] <= theirs[0] + (theirs[:2] in _LAST_SERIES)
 
 
-def _files_up_to(files: Sequence[RollForwardFile], target: Target) -> Iterator[RollForwardFile]:
+def files_up_to(files: Sequence[RollForwardFile], target: Target) -> Iterator[RollForwardFile]:
     """Yield the binlog files that will be read, according to the binlog index."""
     for passage in files:
         yield passage
@@ -245,7 +245,12 @@ def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[
             "restore_unreachable",
             f"{utc(moment)} cannot be restored{f': {why}' if why else ''}; the nearest restorable time is {nearest}",
             {"wanted": moment, "before": before, "after": after},
-            "Set mysql_ha_restore_until to a suggested time. mysql-ha backups shows the whole PITR window.",
+            "Set mysql_ha_restore_until to a suggested time. mysql-ha backups shows the whole PITR window."
+            + "".join(
+                f" {name} has no binlog after it: to restore it, give only mysql_ha_restore_backup={name}."
+                for name, reach in reaches.items()
+                if reach.why and reach.span.start == reach.span.end and reach.span.end in (before, after)
+            ),
         )
     gtid = target.gtid if isinstance(target, (Through, Before)) else ""
     return Reason(
@@ -263,7 +268,7 @@ def is_after_archive(error: HaError) -> bool:
 
 
 def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, host: HostFacts) -> Iterator[Reason]:
-    full, files = found.full, tuple(_files_up_to(found.files, spec.target))
+    full, files = found.full, tuple(files_up_to(found.files, spec.target))
     writers = [full.server_version, *_versions(contents, files)]
     newest = max(writers, key=version_tuple)
     if not host.mysqld:
@@ -328,7 +333,7 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
 def disk_space(found: RestorePlan, contents: Contents, target: Target) -> tuple[int, int, int]:
     """Return the bytes of the copy's data, of the binlogs, and of all that the restore needs."""
     received = contents.status.position if contents.status else 0
-    logs = sum(received if each.entry is None else each.entry.size for each in _files_up_to(found.files, target))
+    logs = sum(received if each.entry is None else each.entry.size for each in files_up_to(found.files, target))
     # A dump's size excludes indexes.
     data = max(found.full.data_size - found.full.hole_size, found.full.source_size)
     return data, logs, int((data + logs) * SPARE) + REDO

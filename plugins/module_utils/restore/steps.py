@@ -31,6 +31,7 @@ from ..server import xa as server_xa
 from ..server.executed import read_executed
 from ..server.session import Session
 from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
+from .authenticity import unauthenticated_parts
 from .backup_files import BackupFiles, damaged
 from .instance import LOGIN, RestoredCopy
 from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, RestorePlan, decide, disk_space
@@ -112,6 +113,7 @@ class RestoreJob:
             return verdict
 
         self._failures: list[fallback.Failure] = []
+        self._unauthenticated: list[str] = []
         self._use(planned(manifest_file.choose(self._repository, self._contents, lambda each: planned(each).full.name)))
 
     def _use(self, plan: RestorePlan) -> None:
@@ -181,6 +183,7 @@ class RestoreJob:
     def _restore_from_backup(self) -> dict[str, Any]:
         if self._problem:
             raise damaged(os.path.join(self._repository.full, self.plan.full.name, ""), self._problem)
+        self._unauthenticated = unauthenticated_parts(self._repository, self.plan, self._request.key)
         only = self._partial_restore_files()
         self._phases.end("deciding")
         try:
@@ -234,7 +237,12 @@ class RestoreJob:
             "timeline": self.plan.timeline,
             "gtid_executed": str(full.gtids | relay.gtids),
             "left_out": str(self._without),
-            "warnings": [*(each.sentence for each in self._failures), *self.plan.warnings],
+            "warnings": [
+                *(each.sentence for each in self._failures),
+                *self.plan.warnings,
+                *(self._unauthenticated if request.key else ()),
+            ],
+            "authenticated": not self._unauthenticated,
             "ends_early": self.plan.ends_early,
             "accounts_failed": loaded.accounts_failed,
             "inexact": list(loaded.inexact),

@@ -6,7 +6,17 @@ from __future__ import annotations
 from typing import Optional, Sequence
 
 from ..backup.catalogue import DAY
-from ..backup.contents import FullBackup
+from ..backup.contents import Contents, FullBackup
+from ..backup.coverage import ArchivedBinlog, current_backups
+from ..backup.index import Closed
+
+
+def without_outlived(contents: Contents) -> list[FullBackup]:
+    """Return the current timeline's backups, except those that cannot catch up: retention has removed their binlog."""
+    stream, removed, fulls = ArchivedBinlog(contents), contents.removed, current_backups(contents)
+    files = (each for each in contents.entries if isinstance(each, Closed) and (each.epoch, each.file) in removed)
+    removed_until = max((file.last / 1e6 for file in files), default=0.0)
+    return [full for full in fulls if stream.reach(full).span.end >= removed_until] or list(fulls)
 
 
 def next_backup(fulls: Sequence[FullBackup], able: frozenset[str], name: str = "") -> Optional[FullBackup]:

@@ -18,7 +18,7 @@ import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from .. import durable_file
-from ..backup import jobs, manifest, manifest_file, programs, repository_reader
+from ..backup import jobs, manifest, manifest_file, programs, repository_reader, signature
 from ..backup.contents import PASS, Contents, FullBackup
 from ..backup.coverage import current_backups
 from ..backup.definitions import read as read_definitions
@@ -48,7 +48,7 @@ from ..server.state import Member
 from ..topology.observe import Members
 from . import advice, definitions, reference
 from .page import UNFINISHED
-from .rotation import has_followed_a_backup, next_backup, untried
+from .rotation import has_followed_a_backup, next_backup, untried, without_outlived
 
 COPY = "restored copy"
 _OBSERVE_TIMEOUT = 10.0
@@ -141,9 +141,16 @@ def verify(request: Request, on_progress: Logger) -> Outcome:
     return outcome
 
 
+def verify_download(repository: Repository, request: Request, full: FullBackup, on_progress: Logger) -> Outcome:
+    """Verify a backup of another, read-only repository, as a job of ``repository``. The caller stores the result."""
+    with _exclusive_lock(request.into), jobs.running(repository, jobs.VERIFICATION, on_progress) as own:
+        own.report(f"restoring {full.name} from the off-site copy")
+        return _Run(request, full, own).outcome()
+
+
 def has_new_backup(request: Request) -> bool:
     contents = repository_reader.read_after_transfer(Repository.open(request.directory, request.cluster))
-    return bool(untried(current_backups(contents), _loadable_methods()))
+    return bool(untried(without_outlived(contents), _loadable_methods()))
 
 
 def is_nightly_run_due(request: Request) -> bool:
@@ -164,9 +171,9 @@ def _choose_backup(repository: Repository, request: Request) -> FullBackup:
     able, paused = _loadable_methods(), jobs.paused(repository)
 
     def choice(contents: Contents) -> Optional[FullBackup]:
-        fulls = current_backups(contents)
         if request.backup:
-            return next_backup(fulls, able, request.backup)
+            return next_backup(current_backups(contents), able, request.backup)
+        fulls = without_outlived(contents)
         resumed = next_backup(fulls, able, paused.paused) if paused else None
         oldest_new = min(untried(fulls, able), key=lambda full: full.manifest.finished_at, default=None)
         return resumed or oldest_new or next_backup(fulls, able)
@@ -229,7 +236,8 @@ def _record_result(repository: Repository, request: Request, outcome: Outcome) -
             Checkpoint(_state_directory(request), request.cluster).forget()
         file = durable_file.DurableFile.open(path, mode=0o644)
         try:
-            file.append(manifest.proof_line(proof))
+            line = manifest.proof_line(proof)
+            file.append(signature.sign_json(request.key, repository.cluster, signature.proof_of(name), line))
         finally:
             file.close()
     except OSError as error:
@@ -293,6 +301,7 @@ class _Run:
                 "tried": self._tried,
                 "backup": about.name,
                 "method": about.method,
+                "authenticated": bool(self._restored.get("authenticated")),
                 "backup_taken_at": about.finished_at,
                 "backup_size": about.data_size,
                 "restored_gtid": str(self._reached),

@@ -8,6 +8,8 @@ The timers use three more names. With these, a used-up time budget is no failure
 * ``nightly``: verify the next one, unless that has followed a backup within the last day;
 * ``scheduled``: verify the next one.
 
+``offsite`` verifies what ``backup.offsite.trial_download`` has downloaded from the off-site copy.
+
 Exit codes:
 
 * 0: a backup was restored and matches the live cluster;
@@ -31,10 +33,11 @@ from ..consistency.report import files, formatting
 from ..errors import HaError
 from ..service_log import log_escaped
 from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser
-from . import config, page, run
+from . import config, offsite, page, run
 
 NOT_PROVEN = 1
 NEXT, AFTER_BACKUP, NIGHTLY, SCHEDULED = "next", "after-backup", "nightly", "scheduled"
+OFFSITE = "offsite"
 REPORT = "restore"
 """Suffix of the report file names, after the cluster name."""
 _PROGRESS_INTERVAL = 60.0
@@ -63,7 +66,11 @@ def work(settings: config.Config, log: Logger, occasion: str = NEXT) -> int:
 
 
 def _verify_one(settings: config.Config, log: Logger) -> tuple[str, bool, bool]:
-    outcome = run.verify(settings.request, _rate_limited(log))
+    is_offsite = settings.request.backup == OFFSITE
+    if is_offsite:
+        place = dataclasses.replace(settings.place, cluster=f"{settings.place.cluster}-{OFFSITE}", metrics_directory="")
+        settings = dataclasses.replace(settings, place=place)
+    outcome = (offsite.verify if is_offsite else run.verify)(settings.request, _rate_limited(log))
     log(page.headline(outcome.report))
     if not outcome.passed:
         log(outcome.report["next_step"])

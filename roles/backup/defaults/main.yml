@@ -24,6 +24,9 @@ backup_key_file: ""
 backup_promise_days: 15
 backup_keep_days: "{{ backup_promise_days }}"
 backup_keep_fulls: 2
+backup_keep_weekly: 0
+backup_keep_monthly: 0
+backup_keep_yearly: 0
 backup_retention_on_calendar: "*-*-* 05:10:00"
 
 # --- restore verification ---
@@ -49,6 +52,8 @@ backup_offsite_on_calendar: "*:0/15"
 backup_offsite_bandwidth: 0
 backup_offsite_rpo: 300
 backup_offsite_bring_back: ""
+backup_offsite_accept_partial: false
+backup_offsite_verification_on_calendar: ""
 
 # --- the source of a copy of another cluster, for the entry point prepare_restore ---
 backup_restore_from_cluster: ""

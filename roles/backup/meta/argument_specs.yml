@@ -91,6 +91,18 @@ argument_specs:
         description:
           - The minimum number of recent full backups to keep.
         type: int
+      backup_keep_weekly:
+        description:
+          - The number of weeks whose first full backup is kept, without the binlog after it.
+        type: int
+      backup_keep_monthly:
+        description:
+          - The number of months whose first full backup is kept, without the binlog after it.
+        type: int
+      backup_keep_yearly:
+        description:
+          - The number of years whose first full backup is kept, without the binlog after it.
+        type: int
       backup_retention_on_calendar:
         description:
           - When retention deletes expired backups, as a C(systemd.time) calendar expression.
@@ -179,6 +191,16 @@ argument_specs:
           - The limit of the off-site RPO in seconds, at least 10. The binlog, including its open file, is uploaded five
             times within it, and an alert fires when it is exceeded. V(0) copies only closed files, on the schedule.
         type: int
+      backup_offsite_verification_on_calendar:
+        description:
+          - When the newest backup is downloaded, restored from the off-site copy alone and compared with the live
+            cluster, as a C(systemd.time) calendar expression. Empty for never. Needs a schedule in O(backup_fulls).
+        type: str
+      backup_offsite_accept_partial:
+        description:
+          - Set with C(-e) for one run after the error C(offsite_damaged). The download then uses the binlog as far as
+            it is valid and authenticated, although the remote seems to have more.
+        type: bool
       backup_restore_from_cluster:
         description:
           - For a copy of another cluster, that cluster's name. The playbook C(restore_cluster) sets it.
@@ -196,9 +218,9 @@ argument_specs:
         description:
           - Set with C(-e) for one run on a new backup host. V(all) downloads the whole repository from
             O(backup_offsite_remote) before binlog archiving starts. V(newest) downloads only the latest full backup
-            and the archived binlog after it.
+            and the archived binlog after it. V(retained) leaves out what retention had removed on the old host.
         type: str
-        choices: ["", all, newest]
+        choices: ["", all, retained, newest]
       backup_packages:
         description:
           - The packages that the services need. The default depends on the operating system.
@@ -222,6 +244,16 @@ argument_specs:
         entry point C(main).
       - Downloads what the recovery target needs from the off-site copy, unless the repository has it.
     options: {}
+  recall:
+    short_description: Download what a restore needs and the repository no longer has
+    description:
+      - Takes the recovery target from the C(mysql_ha_restore_*) variables. Does nothing on a host without off-site copies.
+      - Sets C(backup_recall_pending) in check mode if a download is needed.
+    options:
+      backup_recall_since:
+        description:
+          - For a binlog search, the time from which the binlog is needed. No backup is downloaded then.
+        type: str
   take_full:
     short_description: Take a full backup and wait for it
     description:

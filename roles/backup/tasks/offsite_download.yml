@@ -3,8 +3,16 @@
 - name: Off-site | Download from the off-site copy
   vars:
     __backup_lent: "{{ __backup_configuration }}/offsite-bring.conf"
+    __backup_target:
+      until: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until') }}"  # noqa: jinja[spacing] - not the keyword
+      through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
+      before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
+      without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
+      backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') }}"
+      timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int }}"
     __backup_request: >-
-      {{ __backup_from | combine({'bandwidth': backup_offsite_bandwidth | int, 'download': __backup_download}) }}
+      {{ __backup_from | combine({'bandwidth': backup_offsite_bandwidth | int, 'download': __backup_target | combine(__backup_download),
+         'public_keys': __backup_trusted.public_keys | default({}), 'accept_partial': backup_offsite_accept_partial | bool}) }}
     __backup_program:
       - env
       - PYTHONDONTWRITEBYTECODE=1
@@ -15,6 +23,22 @@
     __backup_planned: "{{ __backup_download_plan.stdout | from_json }}"
     __backup_is_mirror: "{{ __backup_download.mirror | default(false) }}"
   block:
+    # The download verifies signatures with these, and never gets a key that can decrypt.
+    - name: Off-site | Derive the public keys
+      lossless.mysql_ha.mysql_backup_key:
+        directory: "{{ backup_directory }}"
+        key_file: "{{ backup_key_file }}"
+        key: "{{ omit if __backup_download.only_add | default(false) else lookup('lossless.mysql_ha.value', 'mysql_ha_backup_key') or omit }}"
+        old_keys: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_old_keys') }}"
+        owner: "{{ 'root' if ansible_check_mode else __backup_user }}"
+      vars:
+        ansible_python_interpreter: "{{ backup_python }}"
+      register: __backup_trusted
+      check_mode: true
+      changed_when: false
+      diff: false
+      when: backup_key_file != ''
+
     # The rclone configuration can name commands, so rclone runs as that file's owner.
     - name: Off-site | Find out what must be downloaded
       ansible.builtin.command:
@@ -31,6 +55,11 @@
         that: __backup_download_plan.rc == 0
         fail_msg: "Cannot download the off-site copy: {{ __backup_download_plan.stderr | default('') or __backup_download_plan.msg }}"
         quiet: true
+
+    - name: Off-site | Show why the off-site copy cannot add anything
+      ansible.builtin.debug:
+        msg: "Continuing with the local repository alone. The off-site copy: {{ __backup_planned.unavailable }}"
+      when: __backup_planned.unavailable is defined
 
     - name: Off-site | Show what is to be downloaded
       ansible.builtin.debug:

@@ -44,3 +44,13 @@
     name: lossless-mysql-ha-offsite.timer
     state: "{{ 'restarted' if __backup_offsite_written is changed else 'started' }}"
     enabled: true
+
+- name: Off-site | Install the verification of the copy
+  ansible.builtin.include_tasks: offsite_verification.yml
+  when: __backup_can_verify_offsite
+
+- name: Off-site | Disable the timer of that verification # noqa: command-instead-of-module - it may not be installed
+  ansible.builtin.command:
+    argv: [systemctl, disable, --now, lossless-mysql-ha-verification-offsite.timer]
+    removes: "{{ __backup_units }}/timers.target.wants/lossless-mysql-ha-verification-offsite.timer"
+  when: backup_offsite_verification_on_calendar == ''

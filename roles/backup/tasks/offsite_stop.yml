@@ -2,7 +2,7 @@
 - name: Off-site | Look for the units
   ansible.builtin.find:
     paths: "{{ __backup_units }}"
-    patterns: [lossless-mysql-ha-offsite.timer, lossless-mysql-ha-offsite-binlog.service]
+    patterns: [lossless-mysql-ha-offsite.timer, lossless-mysql-ha-offsite-binlog.service, lossless-mysql-ha-verification-offsite.timer]
   register: __backup_offsite_units
 
 - name: Off-site | Disable the units

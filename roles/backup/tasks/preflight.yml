@@ -22,6 +22,22 @@
       join(', ') }}. Nothing was changed.
     quiet: true
 
+- name: Preflight | Validate the long-term retention
+  ansible.builtin.assert:
+    that: "[backup_keep_weekly, backup_keep_monthly, backup_keep_yearly] | map('int', -1) | min >= 0"
+    fail_msg: >-
+      backup_keep_weekly, backup_keep_monthly and backup_keep_yearly are numbers of backups. Set each to 0 or more.
+      Nothing was changed.
+    quiet: true
+
+- name: Preflight | Check that the off-site copy can be verified
+  ansible.builtin.assert:
+    that: backup_offsite_verification_on_calendar == '' or __backup_can_verify_offsite
+    fail_msg: >-
+      backup_offsite_verification_on_calendar needs backup_offsite_remote and a schedule in backup_fulls. Set those, or
+      leave it empty. Nothing was changed.
+    quiet: true
+
 - name: Preflight | Require the password of the backup account
   ansible.builtin.assert:
     that: __backup_fulls | length == 0 or backup_full_password | length > 0
@@ -77,7 +93,9 @@
 - name: Preflight | Validate the calendar expressions
   ansible.builtin.command:
     argv: [systemd-analyze, calendar, "{{ __backup_item }}"]
-  loop: "{{ ([backup_retention_on_calendar] + [__backup_verification_calendar] | select | list + (__backup_calendars.values() | list)) | unique }}"
+  loop: >-
+    {{ ([backup_retention_on_calendar] + [__backup_verification_calendar, backup_offsite_verification_on_calendar] | select | list
+        + (__backup_calendars.values() | list)) | unique }}
   loop_control:
     loop_var: __backup_item
   changed_when: false

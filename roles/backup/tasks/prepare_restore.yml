@@ -43,7 +43,7 @@
             test -d {{ backup_directory | quote }} && echo programs
           has rclone && echo rclone
           id {{ __backup_copier }} >/dev/null && echo uploader
-          test -f {{ __backup_library }}/{{ __backup_package | replace('.backup', '.restore') | replace('.', '/') }}/download.py && echo library
+          test -f {{ __backup_library }}/{{ __backup_package | replace('.', '/') }}/recalled.py && echo library
           test -f {{ (__backup_from.directory ~ '/repository.json') | quote }} && echo repository
           stat --dereference --format='credentials %U %a' {{ backup_offsite_config | quote }}
           true
@@ -90,12 +90,6 @@
           accept_existing: true
           mirror: "{{ __backup_is_copy }}"
           surviving_logs: "{{ not __backup_is_copy }}"
-          until: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until') }}"  # noqa: jinja[spacing] - not the keyword
-          through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
-          before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
-          without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
-          backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') }}"
-          timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int }}"
       when:
         - __backup_from.remote != ''
         - not ansible_check_mode or ['rclone', 'library'] | difference(__backup_has) | length == 0

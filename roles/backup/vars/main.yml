@@ -32,7 +32,7 @@ __backup_calendars: "{{ __backup_fulls | items2dict(key_name='name', value_name=
 __backup_files: >-
   {{ {'stream': __backup_stream_file, 'catalogue': __backup_catalogue_file, 'removal': __backup_removal_file}
      | combine(__backup_full_files)
-     | combine({'verification': __backup_verification_file} if __backup_is_verified else {}) }}
+     | combine({'verification': __backup_verification_file} if __backup_is_verified or __backup_can_verify_offsite else {}) }}
 # The owner of each file, by name. The retention user gets no credentials and no key; the reader gets only the token.
 __backup_owners: "{{ {'catalogue': __backup_reader, 'removal': __backup_remover} }}"
 # The commands that validate the files.
@@ -44,6 +44,7 @@ __backup_checks:
   verification: "{{ __backup_check | replace(__backup_package, __backup_verification_package) }}.service --check --config %s"
 __backup_verification_package: "{{ __backup_package | replace('.backup', '.verification') }}"
 __backup_is_verified: "{{ backup_verification_on_calendar != '' and __backup_fulls | length > 0 }}"
+__backup_can_verify_offsite: "{{ backup_offsite_remote != '' and __backup_fulls | length > 0 }}"
 __backup_verification_follows: "{{ backup_verification_on_calendar == 'after_backup' }}"
 __backup_verification_calendar: "{{ '*-*-* 03:40:00' if __backup_verification_follows else backup_verification_on_calendar }}"
 __backup_stream_file:
@@ -63,6 +64,9 @@ __backup_removal_file:
   promise_days: "{{ backup_promise_days | float }}"
   keep_days: "{{ backup_keep_days | float }}"
   keep_fulls: "{{ backup_keep_fulls | int }}"
+  keep_weekly: "{{ backup_keep_weekly | int }}"
+  keep_monthly: "{{ backup_keep_monthly | int }}"
+  keep_yearly: "{{ backup_keep_yearly | int }}"
 __backup_catalogue_file: >-
   {{ __backup_removal_file | combine({'listen_address': backup_listen_address, 'listen_port': backup_listen_port | int,
      'token': backup_token, 'https': __backup_https if backup_https_port | int else {}}) }}

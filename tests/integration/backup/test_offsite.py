@@ -266,6 +266,7 @@ def test_unreachable_store_fails_fast(tmp_path: Path) -> None:
         config = tmp_path / "rclone.conf"
         config.write_text(
             f"[gone]\ntype = s3\nprovider = Other\nendpoint = http://127.0.0.1:{nobody.getsockname()[1]}\n"
+            "access_key_id = test\nsecret_access_key = test\n"
         )
         with pytest.raises(HaError, match="refused"):
             Rclone(prerequisites.s3_server(), str(config), "gone:bucket").listing()

@@ -12,7 +12,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import manifest, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import copy, fetch_files, names, plan
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import RepositoryDownload
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import RETAINED, RepositoryDownload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.copy import OffsiteCopy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
@@ -156,7 +156,7 @@ def test_locally_damaged_file_is_reported_and_blocks_nothing(
     assert list(came["missing"]) == [stream] and backup not in came["fulls"]
 
 
-def test_expired_files_stay_on_remote_and_are_not_downloaded(
+def test_expired_files_stay_on_remote_and_can_be_left_there(
     local_repo: Repository, remote_dir: Shelf, world: World, tmp_path: Path
 ) -> None:
     OffsiteCopy(local_repo, remote_dir).run()
@@ -165,7 +165,7 @@ def test_expired_files_stay_on_remote_and_are_not_downloaded(
     assert went.fulls and went.files
     assert OffsiteCopy(local_repo, remote_dir).run()["copied"] == 2
     assert before.items() <= remote_dir.listing().items()
-    assert bring(remote_dir, tmp_path / "new")["missing"] == {}
+    assert RepositoryDownload(str(tmp_path / "new"), "ledger", remote_dir).download(RETAINED)["missing"] == {}
     assert lies_in(tmp_path / "new") == lies_in(tmp_path / "here")
     assert OffsiteCopy(Repository.open(str(tmp_path / "new")), remote_dir).run()["copied"] == 0
 

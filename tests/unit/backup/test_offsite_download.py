@@ -59,7 +59,7 @@ class Lost:
 
 def needs(moment: float = 0.0, **how: bool) -> Wanted:
     found = Needs(RestoreSpec(Moment(int(moment * 1e6)) if moment else Newest()))
-    return Wanted(found.choose, found.suffices, accept_existing=True, **how)
+    return dataclasses.replace(found.as_wanted(), accept_existing=True, **how)
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from ...server.session import Login, Session
 from ...server.session_variables import LONGEST_WAIT_TIMEOUT
 from ...server.state import Member
 from ...topology.observe import Members
-from .. import background, jobs, manifest, repository_reader, resources
+from .. import background, jobs, manifest, repository_reader, resources, signature
 from ..disk_space import DiskSpace
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
@@ -205,7 +205,8 @@ def _execute(
             needs_keyring=backup_plan.needs_keyring,
             hole_size=holes,
         )
-        durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
+        text = signature.sign_json(codec.key, repository.cluster, signature.MANIFEST, manifest.text(completed))
+        durable_file.replace(os.path.join(directory, manifest.MANIFEST), text, mode=0o640).close()
     return dataclasses.replace(backup_plan, warnings=warnings), completed
 
 

@@ -2,7 +2,8 @@
 """Download a repository from its off-site copy: ``python3 -m ...module_utils.backup.offsite.bring --config PATH``.
 
 With ``--newest``, only the newest full backup and the binlog after it are downloaded. A later download without it adds
-what was left off-site. Nothing is ever written to the remote.
+what was left off-site. What retention has removed is offered as long as the remote has it. Nothing is ever written to
+the remote.
 
 ``repository.json`` is written last. Until then the directory is not a repository and nothing can write to it, so the
 next run completes an interrupted download.
@@ -13,22 +14,23 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import math
 import os
 import shutil
 import sys
 import tempfile
 import time
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError, directory_error
 from ...service_log import log_plain
 from ...service_runner import argument_parser
 from ...units import format_free_space, format_size
-from .. import left_offsite, manifest, repository_reader
-from ..contents import Contents
+from .. import left_offsite, manifest, recalled, repository_reader
+from ..contents import Contents, Recalled
 from ..disk_space import DiskSpace
-from ..index import Epoch
+from ..index import Closed, Entry, Epoch, Removed
 from ..jobs import RESTORE
 from ..left_offsite import LeftOffsite
 from ..manifest import Manifest
@@ -36,12 +38,24 @@ from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository
 from ..repository_reader import REMOVED_LOG
 from . import config
 from .destination import DONE, Destination
-from .download_plan import Choose, DownloadPlan, every_backup, newest_backup, path_of, plan_download
+from .download_plan import (
+    Choose,
+    ChooseFiles,
+    DownloadPlan,
+    FileKey,
+    every_backup,
+    following_files,
+    key_of,
+    newest_backup,
+    path_of,
+    plan_download,
+    remote_binlog,
+)
 from .fetch_files import Fetcher
 from .local_inventory import INDEX_PATH
 from .record import Record
 from .remote import Remote
-from .remote_contents import RemoteContents
+from .remote_contents import RemoteContents, Trust
 
 COMING = ".coming"
 """The directory for incomplete files."""
@@ -51,19 +65,45 @@ COMING = ".coming"
 class Wanted:
     """What a download is for.
 
-    :param suffices: whether a repository needs nothing of what an earlier download left off-site.
+    :param suffices: whether a repository needs nothing from the off-site copy.
     :param accept_existing: a repository that was not downloaded is not an error.
     :param mirror: the copy is another cluster's. It is not continued here, and every download brings it up to date.
+    :param only_add: never create or replace a repository.
+    :param only_retained: leave out the backups that retention has removed.
     """
 
     choose: Choose
     suffices: Callable[[Contents], bool]
     accept_existing: bool = False
     mirror: bool = False
+    choose_files: ChooseFiles = following_files
+    only_add: bool = False
+    only_retained: bool = False
 
 
 ALL = Wanted(every_backup, lambda _contents: False)
+RETAINED = dataclasses.replace(ALL, choose_files=lambda _contents, _fulls: (), only_retained=True)
 NEWEST = Wanted(newest_backup, lambda _contents: True)
+
+
+@dataclasses.dataclass(frozen=True)
+class _Offer:
+    """What a download can choose from. ``gone``, ``expired``: the backups and files that retention has removed."""
+
+    contents: Contents
+    wanted: Wanted
+    gone: frozenset[str]
+    expired: frozenset[FileKey]
+
+    @classmethod
+    def of(cls, contents: Contents, wanted: Wanted, gone: Iterable[str], entries: Iterable[Entry]) -> _Offer:
+        names = frozenset(gone)
+        fulls = tuple(full for full in contents.fulls if not (wanted.only_retained and full.name in names))
+        expired = frozenset(key_of(entry) for entry in entries if isinstance(entry, Removed))
+        return cls(dataclasses.replace(contents, fulls=fulls), wanted, names, expired)
+
+    def plan(self, contents: Optional[Contents] = None) -> DownloadPlan:
+        return plan_download(contents or self.contents, self.wanted.choose, self.expired, self.wanted.choose_files)
 
 
 class RepositoryDownload:
@@ -77,7 +117,12 @@ class RepositoryDownload:
         *,
         report_progress: Callable[[str], None] = lambda _line: None,
         clock: Callable[[], float] = time.time,
+        trust: Optional[Trust] = None,
+        space: Optional[DiskSpace] = None,
     ) -> None:
+        """:param space: the disk space to use, by default that of a restore."""
+        self._trust = trust or Trust()
+        self._space = space
         self._repository = Repository(directory, cluster)
         self._destination = Destination(self._repository)
         self._remote = remote
@@ -91,7 +136,8 @@ class RepositoryDownload:
     def download(self, wanted: Wanted, *, dry_run: bool = False) -> dict[str, Any]:
         """Download the repository, or add to an earlier download.
 
-        :returns: what was or would be downloaded; ``missing`` gives the reason for each file that could not be.
+        :returns: what was or would be downloaded; ``missing`` gives the reason for each file that could not be,
+            and ``conflicts`` for each remote object that was ignored.
         :raises HaError: ``repository_foreign``, ``offsite_target_used``, ``offsite_empty``, ``offsite_foreign``,
             ``offsite_damaged``: nothing was changed. ``offsite_no_room``, ``offsite_failed``: run it again.
         """
@@ -106,6 +152,8 @@ class RepositoryDownload:
 
     def _download(self, wanted: Wanted, dry_run: bool) -> dict[str, Any]:
         if not self._destination.is_repository():
+            if wanted.only_add:
+                return {**self._result((), 0, {}), "size": 0, "changed": False}
             self._destination.require_empty()
             return self._download_anew(self._read_remote(), wanted, dry_run)
         earlier = self._destination.earlier_result()
@@ -116,9 +164,16 @@ class RepositoryDownload:
                 raise self._destination.not_empty("a download of another repository")
             return self._download_anew(there, wanted, dry_run)
         local, left = repository_reader.read(self._repository), left_offsite.read(self._repository)
-        if left and not wanted.suffices(local):
-            return self._add(self._read_remote(), local, left, wanted, dry_run)
-        if not (earlier or left or local.fulls or local.damages or wanted.mirror):
+        may_add = (earlier or wanted.accept_existing) and (local.gone or local.removed) and not wanted.mirror
+        if (left or may_add) and not wanted.suffices(local):
+            try:
+                return self._add(wanted, dry_run)
+            except HaError as error:
+                if not (dry_run and wanted.accept_existing) or (left and not wanted.only_add):
+                    raise
+                # The restore may succeed without the remote, as from surviving logs. If not, it says why.
+                return {**unchanged, "unavailable": str(error)}
+        if not (earlier or left or local.fulls or local.damages or wanted.mirror or wanted.only_add):
             there = self._read_remote()
             is_its_copy = there.index and self._destination.index().startswith(there.index)
             if not is_its_copy and (there.index or there.contents().fulls):
@@ -127,9 +182,10 @@ class RepositoryDownload:
             return unchanged
         raise self._destination.not_empty("a repository")
 
-    def _read_remote(self) -> RemoteContents:
+    def _read_remote(self, *, partial: bool = False) -> RemoteContents:
+        trust = dataclasses.replace(self._trust, partial=partial or self._trust.partial)
         with tempfile.TemporaryDirectory(prefix="mysql-ha-offsite-") as scratch:
-            there = RemoteContents(self._remote, self._repository.cluster, scratch)
+            there = RemoteContents(self._remote, self._repository.cluster, scratch, trust)
             with open(os.path.join(scratch, IDENTITY), "wb") as file:
                 file.write(there.identity)
             Repository.open(scratch, self._repository.cluster)
@@ -141,14 +197,19 @@ class RepositoryDownload:
     def _predict(self, there: RemoteContents, plan: DownloadPlan) -> dict[str, Any]:
         size = self._size(there, plan)
         found = self._result([full.name for full in plan.fulls], len(plan.files), there.missing)
-        return {**found, "size": size, "changed": bool(size)}
+        return {**found, **self._doubts(there, found["fulls"]), "size": size, "changed": bool(size)}
+
+    @staticmethod
+    def _doubts(there: RemoteContents, fulls: Iterable[str]) -> dict[str, Any]:
+        index = [] if there.is_index_authenticated else [INDEX_PATH]
+        return {"conflicts": there.conflicts, "not_authenticated": [*sorted(set(fulls) - there.authenticated), *index]}
 
     # --- a new repository --------------------------------------------------------------------------------------------
     def _download_anew(
         self, there: RemoteContents, wanted: Wanted, dry_run: bool, *, replace: bool = False
     ) -> dict[str, Any]:
-        contents = there.contents()
-        predicted = self._predict(there, plan_download(contents, wanted.choose))
+        offer = _Offer.of(there.contents(), wanted, there.gone, there.entries)
+        predicted = self._predict(there, offer.plan())
         predicted.update(changed=True, replaces=replace, size=predicted["size"] + there.open_file.size)
         if dry_run:
             return predicted
@@ -158,8 +219,8 @@ class RepositoryDownload:
             fetcher = self._fetcher(there.listed)
             try:
                 if wanted.mirror:
-                    self._destination.prune(there.gone, there.entries)
-                found, left = self._fetch(there, contents, wanted.choose, fetcher)
+                    self._prune(there, offer)
+                found, left = self._fetch(there, offer, fetcher)
             finally:
                 self._record_checksums({**there.read, **fetcher.read})
             self._write_metadata(there, left, fetcher)
@@ -172,6 +233,12 @@ class RepositoryDownload:
             os.rename(self._path(OFFSITE, IDENTITY), self._path(IDENTITY))
             durable_file.sync_directory(self._repository.directory)
         return {**predicted, **found}
+
+    def _prune(self, there: RemoteContents, offer: _Offer) -> None:
+        plan = offer.plan()
+        unwanted = offer.expired - set(map(key_of, plan.files))
+        files = (entry for entry in there.entries if isinstance(entry, Closed) and key_of(entry) in unwanted)
+        self._destination.prune(offer.gone - {full.name for full in plan.fulls}, files)
 
     def _write_metadata(self, there: RemoteContents, left: LeftOffsite, fetcher: Fetcher) -> None:
         """Write the index and the logs exactly as the remote has them, so that the next upload continues them."""
@@ -191,40 +258,57 @@ class RepositoryDownload:
         with contextlib.closing(Record(self._repository, backup)) as record:
             record.add(read, self._clock())
 
-    # --- adding to an earlier download -------------------------------------------------------------------------------
-    def _add(
-        self, there: RemoteContents, local: Contents, left: LeftOffsite, wanted: Wanted, dry_run: bool
-    ) -> dict[str, Any]:
-        """Download backups that were left off-site. The services may be running."""
-        remote = there.contents()
-        known = {each.name for each in local.fulls} | {each.name for each in local.gone}
-        fulls = (*local.fulls, *(full for full in remote.fulls if full.name in left.fulls - known))
-        contents = dataclasses.replace(local, fulls=fulls, absent=local.absent & remote.absent)
-        predicted = self._predict(there, plan_download(contents, wanted.choose))
-        if dry_run:
-            return predicted
+    # --- adding to a repository --------------------------------------------------------------------------------------
+    def _add(self, wanted: Wanted, dry_run: bool) -> dict[str, Any]:
+        """Download what was left off-site, or what retention has removed. The services may be running."""
+        # The checksums of the binlog come from the local index.
+        there = self._read_remote(partial=True)
+        if not self._destination.index().startswith(there.index.partition(b"\n")[0]):
+            raise self._destination.not_empty("another repository than the off-site copy")
         # The lock keeps retention from removing a backup whose binlog has yet to arrive.
-        with self._repository.writing(FULL):
-            found, still = self._fetch(there, contents, wanted.choose, self._fetcher(there.listed))
+        with contextlib.nullcontext() if dry_run else self._repository.writing(FULL, math.inf):
+            local, left = repository_reader.read(self._repository), left_offsite.read(self._repository)
+            offer = self._offer_beside(local, there, wanted)
+            plan = offer.plan()
+            predicted = self._predict(there, plan)
+            predicted["changed"] |= bool(offer.expired.intersection(map(key_of, plan.files)) - local.recalled.files)
+            if dry_run:
+                return predicted
+            found, still = self._fetch(there, offer, self._fetcher(there.listed))
             self._sync(STREAM)
             left_offsite.write(self._repository, LeftOffsite(left.fulls & still.fulls, left.files & still.files))
             shutil.rmtree(self._path(COMING), ignore_errors=True)
         return {**predicted, **found}
+
+    def _offer_beside(self, local: Contents, there: RemoteContents, wanted: Wanted) -> _Offer:
+        entries = tuple(repository_reader.entries(self._path(INDEX_PATH))) if local.entries else ()
+        here = {key_of(each) for each in local.entries if isinstance(each, Closed) and self._has(path_of(each))}
+        binlog = remote_binlog(local.cluster, entries, there.listed, here)
+        fulls = {full.name: full for full in (*there.contents().fulls, *local.fulls)}
+        contents = dataclasses.replace(binlog, fulls=tuple(fulls.values()), status=local.status)
+        return _Offer.of(contents, wanted, (each.name for each in local.gone), entries)
+
+    def _hold(self, offer: _Offer, plan: DownloadPlan) -> None:
+        """Record what retention must not remove again at once. This precedes the download, which may be killed."""
+        fulls = offer.gone.intersection(full.name for full in plan.fulls)
+        files = offer.expired.intersection(map(key_of, plan.files))
+        if fulls or files:
+            before, until = recalled.read(self._repository), self._clock() + recalled.HOLD
+            recalled.write(self._repository, Recalled(before.fulls | fulls, before.files | files, until))
 
     # --- backups and closed binlog files -----------------------------------------------------------------------------
     def _fetcher(self, listed: Mapping[str, int]) -> Fetcher:
         top = self._repository.directory
         return Fetcher(self._remote, listed, top, self._path(COMING), self._report_progress)
 
-    def _fetch(
-        self, there: RemoteContents, contents: Contents, choose: Choose, fetcher: Fetcher
-    ) -> tuple[dict[str, Any], LeftOffsite]:
+    def _fetch(self, there: RemoteContents, offer: _Offer, fetcher: Fetcher) -> tuple[dict[str, Any], LeftOffsite]:
         """Download the chosen backups and their binlog, and choose again after every damaged one."""
         missing: dict[str, str] = {}
         fulls: dict[str, None] = {}
-        plan = plan_download(contents, choose)
+        contents, plan = offer.contents, offer.plan()
         while True:
             self._require_disk_space(self._size(there, plan))
+            self._hold(offer, plan)
             # The binlog is first, so that a backup is never here without it.
             wanted = {path_of(entry): entry.stored_sha256 for entry in plan.files if path_of(entry) not in missing}
             errors = fetcher.files(wanted)
@@ -243,17 +327,19 @@ class RepositoryDownload:
             usable = tuple(full for full in contents.fulls if full.name not in damaged)
             contents = dataclasses.replace(contents, fulls=usable, absent=contents.absent | lost)
             try:
-                plan = plan_download(contents, choose)
+                plan = offer.plan(contents)
             except HaError as error:
                 if fulls:
                     break
                 error.message += "".join(f"; {path}: {why}" for path, why in sorted(missing.items())[:3])
                 raise
         left = LeftOffsite(
-            frozenset(full.name for full in contents.fulls if not self._has(FULL, full.name, manifest.MANIFEST)),
+            frozenset(full.name for full in contents.fulls if not self._has(FULL, full.name, manifest.MANIFEST))
+            - offer.gone,
             frozenset((entry.epoch, entry.file) for entry in plan.left if not self._has(path_of(entry))),
         )
-        return self._result(tuple(fulls), sum(path_of(entry) not in missing for entry in plan.files), missing), left
+        found = self._result(tuple(fulls), sum(path_of(entry) not in missing for entry in plan.files), missing)
+        return {**found, **self._doubts(there, fulls)}, left
 
     def _has(self, *parts: str) -> bool:
         return os.path.lexists(self._path(*parts))
@@ -275,7 +361,8 @@ class RepositoryDownload:
             shutil.rmtree(self._path(top), ignore_errors=True)
             return errors
         for directory in there.empty_directories(full.name):
-            os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
+            with contextlib.suppress(FileExistsError, NotADirectoryError):
+                os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
         proofs = there.proofs(full.name)
         if proofs:
             fetcher.write(f"{FULL}/{manifest.proofs_of(full.name)}", proofs)
@@ -299,7 +386,7 @@ class RepositoryDownload:
 
     def _require_disk_space(self, needed: int) -> None:
         """:raises HaError: ``offsite_no_room``."""
-        space = DiskSpace(self._repository, RESTORE, self._repository.directory)
+        space = self._space or DiskSpace(self._repository, RESTORE, self._repository.directory)
         free, reserved = space.free(), space.reserved()
         if needed > max(free - reserved, 0):
             raise HaError(
@@ -307,8 +394,8 @@ class RepositoryDownload:
                 f"the download needs {format_size(needed)},"
                 f" but {self._repository.directory} has only {format_free_space(free, reserved)}",
                 evidence={"bytes": needed, "free": free},
-                next_step="Free up disk space, or download only the newest full backup"
-                " (-e backup_offsite_bring_back=newest, or --newest).",
+                next_step="Free up disk space. To rebuild a backup host, download less:"
+                " -e backup_offsite_bring_back=retained or newest (--newest).",
             )
 
 
@@ -321,7 +408,13 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     os.umask(0o027)
     try:
         settings = config.load(options.config)
-        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_plain)
+        download = RepositoryDownload(
+            settings.directory,
+            settings.cluster,
+            settings.remote,
+            report_progress=log_plain,
+            trust=Trust(settings.public_keys, partial=settings.accept_partial),
+        )
         found = download.run(newest=options.newest)
     except HaError as error:
         log_plain(str(error))

@@ -8,6 +8,7 @@ import re
 from typing import Any, Mapping
 
 from ...config_file import NUMBER, Document, Kind, read_private
+from ..signature import PUBLIC_KEY
 from .remote import Rclone
 
 PATH = "/etc/lossless-mysql-ha/backup/offsite.json"
@@ -26,6 +27,7 @@ class Config:
     """``again``: seconds after which an uploaded file is read back and verified again; 0: never.
 
     ``rpo``: seconds by which the off-site binlog may lag; 0: the open binlog file is not copied.
+    ``public_keys``, ``accept_partial``: see ``remote_contents.Trust``.
     """
 
     cluster: str
@@ -35,6 +37,8 @@ class Config:
     again: float
     rclone_config: str
     rpo: float
+    public_keys: Mapping[str, str]
+    accept_partial: bool
 
 
 _REQUIRED: Mapping[str, Kind] = {"cluster": str, "directory": str, "remote": str, "rclone_config": str}
@@ -44,6 +48,8 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "bandwidth": (int, 0),
     "read_again_days": (NUMBER, 0),
     "rpo": (NUMBER, 0),
+    "public_keys": (dict, {}),
+    "accept_partial": (bool, False),
 }
 
 
@@ -74,6 +80,8 @@ def parse(document: Document, given: Mapping[str, Any]) -> Config:
             raise document.invalid((key,), f"{key} must be at least {minimum}")
     if values["rpo"] and not MIN_RPO <= values["rpo"] <= 86400:
         raise document.invalid(("rpo",), f"rpo (backup_offsite_rpo) must be 0, or {MIN_RPO} to 86400 seconds")
+    if not all(PUBLIC_KEY.fullmatch(str(each)) for each in values["public_keys"].values()):
+        raise document.invalid(("public_keys",), "public_keys must be as the module mysql_backup_key returns them")
     return Config(
         cluster=values["cluster"],
         directory=values["directory"],
@@ -88,4 +96,6 @@ def parse(document: Document, given: Mapping[str, Any]) -> Config:
         again=float(values["read_again_days"]) * 86400.0,
         rclone_config=values["rclone_config"],
         rpo=float(values["rpo"]),
+        public_keys=values["public_keys"],
+        accept_partial=values["accept_partial"],
     )

@@ -34,6 +34,7 @@ from .plan import STEP_ITEMS, Item, RemoteState, Step, batches, is_index_chain, 
 from .record import Record
 from .remote import Remote
 from .status import StatusWriter
+from .survey import Survey
 
 ReportProgress = Callable[[str], None]
 BINLOG, FULLS = "binlog", "fulls"
@@ -53,6 +54,7 @@ class OffsiteCopy:
         *,
         again: float = 0.0,
         rpo: float = 0.0,
+        public_keys: Optional[Mapping[str, str]] = None,
         report_progress: ReportProgress = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
@@ -63,6 +65,7 @@ class OffsiteCopy:
         self._remote = remote
         self._again = again
         self._rpo = rpo
+        self._public_keys = public_keys or {}
         self._report_progress = report_progress
         self._clock = clock
 
@@ -83,7 +86,7 @@ class OffsiteCopy:
                 progress = held.enter_context(jobs.running(repository, jobs.UPLOAD, self._report_progress)).report
                 uploader = Uploader(repository, self._remote, status, parts, self._again, report_progress=progress)
                 try:
-                    return uploader.run()
+                    return uploader.run(Survey(repository, self._remote, self._public_keys))
                 except HaError as error:
                     status.write(dict.fromkeys(parts, error.message))
                     raise
@@ -128,8 +131,8 @@ class Uploader:
         self._copied = self._size = 0
         self._damaged: dict[str, str] = {}
 
-    def run(self) -> dict[str, Any]:
-        """Upload and verify everything that is not off-site yet.
+    def run(self, survey: Optional[Survey] = None) -> dict[str, Any]:
+        """Upload and verify everything that is not off-site yet, then survey the remote.
 
         :returns: what was copied and the state of the remote; ``troubles``: problems that need an operator.
         :raises HaError: ``offsite_failed``, ``offsite_foreign``, ``offsite_ahead``, ``offsite_never_right``,
@@ -144,8 +147,21 @@ class Uploader:
             self._top.record.keep_backups({*on_remote, *self._local.manifests()})
         while self._next_batch() or (FULLS in self._parts and self._next_backup()) or self._read_oldest_again():
             self._write_status()
+        if survey is not None:
+            self._survey(survey)
         found = self._write_status(finished=True)
         return {**found, "copied": self._copied, "size": self._size, "troubles": self._troubles()}
+
+    def _survey(self, survey: Survey) -> None:
+        """Upload again what the remote has expired of a retained backup, and publish what the remote can restore."""
+        incomplete = survey.check(self._top.remote.listed, self._clock())
+        for full in self._local.fulls:
+            if full.name in incomplete and self._upload_files(full):
+                survey.forget(full.name)
+        if self._copied and BINLOG not in self._parts:
+            self._list()  # the other process has continued meanwhile
+        survey.check(self._top.remote.listed, self._clock())
+        survey.publish(self._top.remote.listed, self._local, self._write_status()["open_file"], self._clock())
 
     def has_index(self) -> bool:
         """Return whether the whole index is on the remote."""
@@ -373,7 +389,12 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
         found = OffsiteCopy(
-            repository, settings.remote, again=settings.again, rpo=settings.rpo, report_progress=log_plain
+            repository,
+            settings.remote,
+            again=settings.again,
+            rpo=settings.rpo,
+            public_keys=settings.public_keys,
+            report_progress=log_plain,
         ).run()
     except HaError as error:
         log_plain(str(error))

@@ -8,12 +8,13 @@ import json
 import os
 import shutil
 import time
-from typing import Any, Iterable, Sequence
+from typing import Any, Iterable
 
 from ... import durable_file, fault_points
 from ...errors import HaError
-from .. import manifest
-from ..index import Closed, Entry, Removed
+from .. import manifest, recalled
+from ..contents import Recalled
+from ..index import Closed
 from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, unrelated_entries
 from .download_plan import path_of
 from .local_inventory import INDEX_PATH
@@ -91,6 +92,7 @@ class Destination:
             for area in areas:
                 locks.enter_context(self._repository.writing(area))
             durable_file.make_directory(aside, mode=0o750)
+            recalled.write(self._repository, Recalled())
             # The identity is last: until then the next run finds a repository without backups again.
             for name in (*areas, IDENTITY):
                 os.rename(self._path(name), os.path.join(aside, name))
@@ -101,15 +103,14 @@ class Destination:
         shutil.rmtree(aside, ignore_errors=True)
         return ""
 
-    def prune(self, gone: Iterable[str], entries: Sequence[Entry]) -> None:
+    def prune(self, gone: Iterable[str], files: Iterable[Closed]) -> None:
         """Delete from a mirror what the other cluster's retention has removed."""
         for name in set(gone) & set(os.listdir(self._path(FULL))):
             for path in (self._path(FULL, name, manifest.MANIFEST), self._path(FULL, manifest.proofs_of(name))):
                 with contextlib.suppress(FileNotFoundError):
                     os.unlink(path)
             shutil.rmtree(self._path(FULL, name))
-        removed = {(entry.epoch, entry.file) for entry in entries if isinstance(entry, Removed)}
-        for entry in entries:
-            if isinstance(entry, Closed) and (entry.epoch, entry.file) in removed:
-                with contextlib.suppress(FileNotFoundError):
-                    os.unlink(self._path(path_of(entry)))
+        for entry in files:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(self._path(path_of(entry)))
+        recalled.write(self._repository, Recalled())

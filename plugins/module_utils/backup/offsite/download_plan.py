@@ -4,51 +4,45 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Callable, Mapping, Sequence
+from typing import AbstractSet, Callable, Container, Iterable, Mapping, Sequence, Union
 
 from ...errors import HaError
-from ..contents import Contents, FullBackup
+from ..contents import Contents, FullBackup, without_removed
 from ..coverage import ArchivedBinlog
-from ..index import Closed
+from ..index import Closed, Entry, Removed
 from ..manifest import File, Manifest
+from ..names import is_safe_path
 from ..repository import FULL, STREAM
 from . import names
 
+FileKey = tuple[str, str]
+"""A binlog file, as (epoch, name on the source)."""
 
-def assemble_segments(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, bytes], bool]) -> bytes:
-    """Reassemble an append-only file from its uploaded segments, given by name.
 
-    :param fits: checks a segment against the text before it.
-    :raises HaError: ``offsite_damaged``.
+def remote_binlog(
+    cluster: str, entries: Sequence[Entry], listed: Mapping[str, int], local: Container[FileKey] = ()
+) -> Contents:
+    """Return the binlog that the remote can supply, with the files that retention has removed from the repository.
+
+    :param entries: a whole index. ``local``: files that need no download.
     """
-    by_begin: dict[int, list[tuple[int, str]]] = {}
-    for name in pieces:
-        piece = names.parse_segment(name)
-        # A short segment is an interrupted upload. Its host may have been lost before it could repeat it.
-        if piece is not None and piece[0] == path and len(pieces[name]) >= piece[2] - piece[1]:
-            by_begin.setdefault(piece[1], []).append((piece[2], name))
-    text = b""
-    while len(text) in by_begin:
-        found = sorted(by_begin[len(text)], reverse=True)
-        right = (pieces[name] for end, name in found if len(pieces[name]) == end - len(text))
-        piece_text = next((each for each in right if each and fits(text, each)), b"")
-        if not piece_text:
-            raise _damaged(found[0][1], "its content differs from what was uploaded")
-        text += piece_text
-    if any(begin > len(text) for begin in by_begin):
-        raise _damaged(
-            names.segment_name(path, len(text), len(text)), "the segment at that offset is missing, later ones exist"
-        )
-    return text
+    closed = {key_of(entry): entry for entry in entries if isinstance(entry, Closed)}
+    available = {key for key, entry in closed.items() if key in local or names.copies(path_of(entry), listed)}
+    absent = frozenset((entry.epoch, entry.stored) for key, entry in closed.items() if key not in available)
+    return Contents(cluster, without_removed(entries, available), absent=absent)
 
 
-def _damaged(name: str, why: str) -> HaError:
-    return HaError(
-        "offsite_damaged",
-        f"{name}: {why}",
-        evidence={"file": name},
-        next_step="If the remote keeps versions, restore the earlier version of that file; see docs/backup-offsite.md.",
-    )
+def key_of(entry: Union[Closed, Removed]) -> FileKey:
+    return entry.epoch, entry.file
+
+
+ChooseFiles = Callable[[Contents, Sequence[FullBackup]], Iterable[Closed]]
+"""Returns the binlog files to download with these backups even if retention has removed them."""
+
+
+def following_files(contents: Contents, fulls: Sequence[FullBackup]) -> Iterable[Closed]:
+    unneeded = set(map(key_of, ArchivedBinlog(contents).unneeded(fulls)))
+    return (entry for entry in contents.entries if isinstance(entry, Closed) and key_of(entry) not in unneeded)
 
 
 Choose = Callable[[Contents], Sequence[str]]
@@ -96,15 +90,18 @@ class DownloadPlan:
     left: tuple[Closed, ...]
 
 
-def plan_download(contents: Contents, choose: Choose) -> DownloadPlan:
+def plan_download(
+    contents: Contents, choose: Choose, expired: AbstractSet[FileKey], choose_files: ChooseFiles
+) -> DownloadPlan:
     """Choose the backups and binlog files to download.
 
     :param contents: what the off-site copy has; ``absent`` are the binlog files that it cannot supply.
+    :param expired: the binlog files that retention has removed from the repository.
     :raises HaError: as ``choose``.
     """
     wanted = choose(contents)
     fulls = sorted((full for full in contents.fulls if full.name in wanted), key=_age, reverse=True)
-    removed = contents.removed
+    removed = contents.removed | (expired - set(map(key_of, choose_files(contents, fulls))))
     closed = [entry for entry in contents.entries if isinstance(entry, Closed)]
     kept = {path_of(entry): entry for entry in closed if (entry.epoch, entry.file) not in removed}
     unneeded = ArchivedBinlog(contents).unneeded(fulls) if fulls else ()
@@ -112,7 +109,8 @@ def plan_download(contents: Contents, choose: Choose) -> DownloadPlan:
     left = [
         kept.pop(path_of(entry))
         for entry in unneeded
-        if choose is not every_backup or (entry.epoch, entry.stored) in contents.absent
+        if key_of(entry) not in expired
+        and (choose is not every_backup or (entry.epoch, entry.stored) in contents.absent)
     ]
     return DownloadPlan(tuple(full.manifest for full in fulls), tuple(kept.values()), tuple(left))
 
@@ -124,7 +122,7 @@ def is_complete(full: Manifest, listed: Mapping[str, int]) -> bool:
 
 def _listed(full: Manifest, file: File, listed: Mapping[str, int]) -> bool:
     found = names.copies(f"{FULL}/{full.name}/{file.path}", listed)
-    return names.is_safe_path(file.path) and any(listed[name] == file.size for name in found)
+    return is_safe_path(file.path) and any(listed[name] == file.size for name in found)
 
 
 def path_of(entry: Closed) -> str:

@@ -7,9 +7,11 @@ import concurrent.futures
 import contextlib
 import hashlib
 import os
+import re
 from typing import Callable, Iterable, Iterator, Mapping
 
 from ... import durable_file, fault_points
+from ...errors import HaError
 from ..workers import Meter
 from . import names
 from .plan import batches
@@ -18,6 +20,8 @@ from .remote import Remote
 LARGE = 256 << 20
 """The download of a file of this size or more is resumed. Smaller files are downloaded in batches and restarted."""
 THREADS = 4
+ARCHIVED = "it is in an archive storage class, and must first be restored on the remote"
+_ARCHIVE_ERROR = re.compile(r"GLACIER|InvalidObjectState|BlobArchived")
 _CHUNK = 1 << 20
 
 
@@ -40,10 +44,15 @@ class Fetcher:
         """Checksums of the downloaded files, by remote name."""
 
     def texts(self, wanted: Iterable[str]) -> dict[str, bytes]:
-        """Download small files and return their contents by name."""
+        """Download small files and return their contents by name, except those that are ``ARCHIVED``."""
         found = {}
         for batch in batches(wanted, self._listed):
-            self._remote.get(batch, self._coming)
+            try:
+                self._remote.get(batch, self._coming)
+            except HaError as error:
+                if not _ARCHIVE_ERROR.search(error.message):
+                    raise
+                batch = [name for name in batch if os.path.exists(os.path.join(self._coming, name))]
             for name in batch:
                 with open(os.path.join(self._coming, name), "rb") as file:
                     found[name] = file.read()

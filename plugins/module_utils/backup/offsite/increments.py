@@ -22,10 +22,12 @@ import re
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from ..index import Closed, Entry, Epoch
-from . import names
+from ..names import is_safe_path
 
 OPEN = "open"
-_NAME = re.compile(r"(\d{12,})-(\d{13})-(\d{12})-(\d{12})-([0-9a-f]{24})-([0-9a-f]{24})-([0-9a-f]{32})")
+_NAME = re.compile(
+    r"(\d{12}|[1-9]\d{12,19})-(\d{13})-(\d{12})-(\d{12})-([0-9a-f]{24})-([0-9a-f]{24})-([0-9a-f]{32})", re.ASCII
+)
 _PREFIX_DIGITS, _CHECKSUM_DIGITS = 24, 32
 
 
@@ -88,7 +90,7 @@ def position_of(directory: str) -> tuple[str, str]:
 
 def parse(listed: Iterable[str]) -> list[Increment]:
     """Return the increments among the remote names of one directory, oldest first."""
-    matches = (_NAME.fullmatch(name.rpartition("/")[2]) for name in listed)
+    matches = (_NAME.fullmatch(name.split("/", 3)[-1]) for name in listed)
     return sorted(
         Increment(int(m[1]), int(m[2]), Prefix(int(m[3]), m[5]), Prefix(int(m[4]), m[6]), m[7]) for m in matches if m
     )
@@ -123,8 +125,8 @@ def parse_header(line: bytes) -> tuple[str, dict[str, Any]]:
     try:
         found = json.loads(line)
         stored, status = found["stored"], dict(found["status"])
-        valid = names.is_safe_path(stored) and "/" not in stored and stored.startswith(f"{status['file']}.part")
-    except (TypeError, KeyError, AttributeError) as error:
+        valid = is_safe_path(stored) and "/" not in stored and stored.startswith(f"{status['file']}.part")
+    except (TypeError, KeyError, AttributeError, RecursionError) as error:
         raise ValueError("its first line is invalid") from error
     if not valid:
         raise ValueError("it has an invalid file name")

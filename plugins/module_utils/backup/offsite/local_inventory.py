@@ -13,6 +13,7 @@ from .. import manifest, manifest_file
 from ..contents import Contents, FullBackup, Status
 from ..file_codec import read_chunks
 from ..index import Closed, Entry, Removed
+from ..names import is_safe_path
 from ..repository import FULL, IDENTITY, STREAM, Repository
 from ..repository_reader import INDEX, REMOVED_LOG, Reader, entries
 from . import names
@@ -93,14 +94,16 @@ class LocalInventory:
         yield [self._growing(f"{FULL}/{REMOVED_LOG}", remote)]
         for full, item in self._fulls:
             if remote.has(item):
-                # It is shorter if a download found the remote's damaged. The backups must still be copied.
-                path = f"{FULL}/{manifest.proofs_of(full.name)}"
-                yield [self._growing(path, remote, may_be_shorter=True)]
+                yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", remote)]
 
     def next_backup(self, remote: RemoteState) -> Optional[FullBackup]:
         """Return the newest full backup that is not on the remote, and not known to be damaged here."""
         damaged = {path.split("/")[1] for path in self.lost if path.startswith(f"{FULL}/")}
         return next((full for full, item in self._fulls if not remote.has(item) and full.name not in damaged), None)
+
+    @property
+    def fulls(self) -> list[FullBackup]:
+        return [full for full, _item in self._fulls]
 
     def has_index(self, remote: RemoteState) -> bool:
         return INDEX_PATH not in self.lost and verified_length(self._pieces(remote), remote) == len(self.index)
@@ -110,19 +113,17 @@ class LocalInventory:
 
         :param open_files: the archiver's status in the newest increment, by its directory on the remote.
         """
-        length, end = 0, verified_length(self._pieces(remote), remote)
-        seen: list[Entry] = []
-        for line, entry in zip(self.index.split(b"\n"), self.entries):
-            length += len(line) + 1
-            if length > end:
-                break
-            seen.append(entry)
+        seen = self.uploaded_entries(verified_length(self._pieces(remote), remote))
         fulls = [full for full, item in self._fulls if remote.has(item)]
         missing = [entry for entry in self._closed.values() if not self._is_uploaded(entry, remote)]
         behind = sum(self._must_upload_first(entry, remote) for entry in missing) + len(self._fulls) - len(fulls)
         absent = frozenset((entry.epoch, entry.stored) for entry in missing)
         status = open_files.get(directory_after(seen))
-        return standing(Contents(self._repository.cluster, tuple(seen), tuple(fulls), (), status, absent), behind)
+        return standing(Contents(self._repository.cluster, seen, tuple(fulls), (), status, absent), behind)
+
+    def uploaded_entries(self, length: int) -> tuple[Entry, ...]:
+        """Return the entries in the first ``length`` bytes of the index."""
+        return self.entries[: self.index.count(b"\n", 0, length)]
 
     def manifests(self) -> Mapping[str, Item]:
         """Return the manifest of each full backup that is complete locally."""
@@ -181,7 +182,7 @@ class LocalInventory:
             self.lost[top] = full.problem
             return
         for file in full.manifest.files:
-            if not names.is_safe_path(file.path):
+            if not is_safe_path(file.path):
                 raise HaError("manifest_broken", f"{top}: its manifest lists an invalid path {file.path[:100]!r}")
             yield Item(f"{top}/{file.path}", file.size, file.sha256)
         empty = sorted(self._empty_directories(self._path(top)))
@@ -206,12 +207,11 @@ class LocalInventory:
         except FileNotFoundError:
             return None
 
-    def _growing(self, path: str, remote: RemoteState, *, may_be_shorter: bool = False) -> Iterator[Item]:
+    def _growing(self, path: str, remote: RemoteState) -> Iterator[Item]:
         text = self._whole_lines(path)
-        if may_be_shorter and remote.length_of(path) > len(text):
-            return
-        require_not_ahead(path, len(text), remote)
-        yield from segments(path, text, remote)
+        # The remote's is longer if it has a damaged or foreign segment. The backups must still be copied.
+        if remote.length_of(path) <= len(text):
+            yield from segments(path, text, remote)
 
     def _whole_lines(self, path: str) -> bytes:
         """Return a file's content without an incomplete last line; b"" if it does not exist."""

@@ -32,8 +32,13 @@ def _possible(path: str) -> Iterator[str]:
 
 
 def copies(path: str, listed: Collection[str]) -> tuple[str, ...]:
-    """Return the remote names of the copies of a file, newest first."""
-    return tuple(name for name in _possible(path) if name in listed)[::-1]
+    """Return the remote names of the copies of a file, in the order of their upload."""
+    return tuple(name for name in _possible(path) if name in listed)
+
+
+def original(name: str) -> str:
+    """Return the path of which a remote file is a copy."""
+    return re.sub(r"~[2-9]\Z", "", name)
 
 
 def unused_name(path: str, listed: Collection[str]) -> str:
@@ -57,8 +62,3 @@ def parse_segment(name: str) -> Optional[tuple[str, int, int]]:
     path, _slash, span = name.partition(f"{LINES}/")[2].rpartition("/")
     match = _SEGMENT.fullmatch(span) if name.startswith(f"{LINES}/") else None
     return (path, int(match[1]), int(match[2])) if match else None
-
-
-def is_safe_path(path: str) -> bool:
-    """Return whether an untrusted relative path stays inside its directory."""
-    return all(part not in ("", ".", "..") for part in path.split("/")) and not re.search(r"[\0\n\r]", path)

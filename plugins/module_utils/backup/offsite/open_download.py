@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import glob
+import hashlib
 import json
 import os
 import shutil
@@ -13,11 +14,14 @@ from typing import Any, Iterable, Optional
 from ... import durable_file, fault_points
 from ...errors import HaError
 from ..contents import Status
+from ..file_codec import ENC, FRAME
+from ..names import binlog_sort_key
 from ..repository import Repository
 from ..repository_reader import STATUS, parse_status
+from ..signature import Verifier
 from . import increments
 from .fetch_files import digest
-from .increments import Increment
+from .increments import Increment, Prefix
 from .remote import Remote
 
 _STOPPED = {"state": "stopped", "message": "downloaded from the off-site copy"}
@@ -27,8 +31,16 @@ _MAX_HEADER = 16 << 20
 class OpenFileDownload:
     """The newest state of the open binlog file that the remote can supply."""
 
-    def __init__(self, remote: Remote, directory: str, missing: dict[str, str]) -> None:
-        """:param directory: see ``increments.directory_after``. ``missing``: receives the damaged increments."""
+    def __init__(
+        self, remote: Remote, directory: str, missing: dict[str, str], verifier: Optional[Verifier], *, encrypted: bool
+    ) -> None:
+        """:param directory: see ``increments.directory_after``. ``missing``: receives the damaged increments.
+        :param verifier: the archiver's status must be signed. ``encrypted``: the file must be.
+        """
+        self._verifier = verifier
+        self._encrypted = encrypted or verifier is not None
+        self.missing_key = ""
+        """The ID of a key that a discarded increment is signed with."""
         self._remote = remote
         self._directory = directory
         self._missing = missing
@@ -46,7 +58,7 @@ class OpenFileDownload:
         while self._chain:
             name = self._chain[-1].name(self._directory)
             try:
-                return parse_status(self._parse_header(_first_line(self._remote.read(name)))[1])
+                return parse_status(self._parse_newest(_first_line(self._remote.read(name)))[1])
             except ValueError:
                 self._discard([self._chain[-1]])
         return None
@@ -56,16 +68,36 @@ class OpenFileDownload:
         stored, status = increments.parse_header(line)
         try:
             epoch = parse_status(status).epoch
-        except (TypeError, KeyError, AttributeError, HaError) as error:
+        except (TypeError, KeyError, AttributeError, OverflowError, HaError) as error:
             raise ValueError("its status is invalid") from error
         if epoch != increments.position_of(self._directory)[0]:
             raise ValueError("it belongs to another epoch")
+        if self._encrypted and not stored.endswith(ENC):
+            raise ValueError("it is not encrypted")
+        return stored, status
+
+    def _parse_newest(self, line: bytes) -> tuple[str, dict[str, Any]]:
+        """Parse the header of the chain's last increment, whose status vouches for the others. :raises ValueError:"""
+        stored, status = self._parse_header(line)
+        if self._verifier is None:
+            return stored, status
+        if not self._verifier.accepts_status(status):
+            signer = str(status.get("signature", ""))[:16]
+            self.missing_key = self.missing_key or ("" if self._verifier.knows(signer) else signer)
+            raise ValueError("it is not authenticated")
+        newest, found, last = self._chain[-1], parse_status(status), increments.position_of(self._directory)[1]
+        if (
+            (newest.transactions, newest.at_ms) != (len(found.durable), int(found.at * 1000))
+            or stored != f"{found.file}.part{ENC}"
+            or (last and binlog_sort_key(found.file) <= binlog_sort_key(last))
+        ):
+            raise ValueError("it has the status of another increment")
         return stored, status
 
     def _discard(self, damaged: Iterable[Increment]) -> None:
         for each in damaged:
             self._usable.remove(each)
-            self._missing[each.name(self._directory)] = "it is incomplete or damaged on the remote"
+            self._missing[each.name(self._directory)] = "it is incomplete, damaged or not authenticated"
         self._chain = increments.newest_chain(self._usable)
 
     def write(self, repository: Repository, coming: str) -> None:
@@ -76,6 +108,9 @@ class OpenFileDownload:
         :raises OSError:
         """
         self._fetch(coming)
+        while wrong := self._first_mismatch(coming):
+            self._discard([wrong])
+            self._fetch(coming)
         # An earlier run may have written a file that has been closed since.
         status_path = os.path.join(repository.stream, STATUS)
         for path in (status_path, *glob.glob(os.path.join(glob.escape(repository.stream), "*", "*.part*"))):
@@ -97,6 +132,28 @@ class OpenFileDownload:
         os.rename(assembled, os.path.join(repository.stream, status["epoch"], stored))
         fault_points.reach("offsite:assembled")
         durable_file.replace(status_path, json.dumps({**status, **_STOPPED}) + "\n", mode=0o644).close()
+
+    def _first_mismatch(self, coming: str) -> Optional[Increment]:
+        """Return the first increment of the chain whose bytes are not those that its name or the signature promise."""
+        if not self._chain:
+            return None
+        try:
+            with open(self._local(self._chain[-1], coming), "rb") as file:
+                status = self._parse_newest(file.readline())[1]
+        except ValueError:
+            return self._chain[-1]
+        size, whole, signed = 0, hashlib.sha256(), hashlib.sha256()
+        signed_size, checksum = status["encrypted_prefix"] if self._verifier else (0, signed.hexdigest())
+        for each in self._chain:
+            with open(self._local(each, coming), "rb") as file:
+                file.readline()
+                while chunk := file.read(FRAME):
+                    signed.update(chunk[: max(signed_size - size, 0)])
+                    whole.update(chunk)
+                    size += len(chunk)
+            if Prefix.of(size, whole.hexdigest()) != each.after:
+                return each
+        return None if signed.hexdigest() == checksum else self._chain[-1]
 
     def _local(self, increment: Increment, coming: str) -> str:
         return os.path.join(coming, increment.name(self._directory))

@@ -130,6 +130,14 @@ class Archive:
         return self._part.contents.previous if self._part is not None else None
 
     @property
+    def key(self) -> Optional[bytes]:
+        return self._codec.key
+
+    @property
+    def encrypted_prefix(self) -> tuple[int, str]:
+        return self._part.encrypted_prefix if self._part is not None else (0, "")
+
+    @property
     def has(self) -> GtidSet:
         """Return the transactions that the source need not send again."""
         return self.durable | (self.held_before or EMPTY)
@@ -202,7 +210,7 @@ class Archive:
                 os.unlink(part.path)
 
     def _write(self, *entries: Entry) -> None:
-        index_file.append(self._repository, entries)
+        index_file.append(self._repository, entries, self._codec.key)
 
     def begin_timeline(self, timeline: Timeline) -> None:
         """Finish the open file and start a timeline.

@@ -89,6 +89,10 @@ class _Encrypted:
             os.unlink(source)
         self._path, self._key = path, key
 
+    @property
+    def prefix(self) -> tuple[int, str]:
+        return self._writer.stored_size, self._writer.stored_sha256
+
     def write(self, data: Bytes) -> None:
         self._writer.write(data)
 
@@ -142,6 +146,11 @@ class PartialBinlog:
     def position(self) -> int:
         """Return the position of the next bytes."""
         return self._at
+
+    @property
+    def encrypted_prefix(self) -> tuple[int, str]:
+        """Return the size and checksum of what an encrypted file has on disk so far."""
+        return self._body.prefix if isinstance(self._body, _Encrypted) else (0, "")
 
     def expect_resend(self, position: int) -> None:
         """Expect the source to resend from ``position``. The overlap must match what was already received."""

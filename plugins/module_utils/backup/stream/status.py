@@ -11,6 +11,7 @@ import time
 from typing import Optional
 
 from ... import atomic_json
+from .. import signature
 from ..repository import Repository
 from .archive import STATUS, Archive
 
@@ -25,6 +26,8 @@ class Status:
     :param lag_s: the age of that commit; 0 if the source is idle; None while not streaming.
     :param previous: the Previous_gtids of the current file; None if not known yet.
     :param complete_at: the last Unix time at which the source had nothing more to send; 0 if unknown.
+    :param encrypted_prefix: see ``PartialBinlog``. Through it, the signature covers the open file.
+    :param key: signs the status, and is not written.
     """
 
     at: float
@@ -41,6 +44,8 @@ class Status:
     previous: Optional[str] = None
     engine: str = ""
     complete_at: float = 0.0
+    encrypted_prefix: tuple[int, str] = (0, "")
+    key: Optional[bytes] = dataclasses.field(default=None, repr=False)
 
 
 def of(archive: Archive, state: str, *, complete_at: float) -> Status:
@@ -57,6 +62,8 @@ def of(archive: Archive, state: str, *, complete_at: float) -> Status:
         durable_at=archive.durable_at,
         previous=None if archive.held_before is None else str(archive.held_before),
         complete_at=complete_at,
+        encrypted_prefix=archive.encrypted_prefix,
+        key=archive.key,
     )
 
 
@@ -78,5 +85,7 @@ def write(repository: Repository, status: Status) -> None:
 
     :raises OSError:
     """
-    path = path_of(repository)
-    atomic_json.write(path, dataclasses.asdict(status), temporary=f"{path}.new", mode=0o666)
+    path, values = path_of(repository), {name: value for name, value in vars(status).items() if name != "key"}
+    if status.key is not None:
+        values = signature.sign_status(status.key, repository.cluster, values)
+    atomic_json.write(path, values, temporary=f"{path}.new", mode=0o666)

@@ -13,7 +13,7 @@ from typing import Any, Iterator, Mapping, Optional
 
 from ...coerce import mapping, real, sequence, utc
 from ...units import format_duration
-from . import offsite_rpo
+from . import offsite_history, offsite_rpo
 from .formatting import age
 from .member_status import Fields
 
@@ -81,6 +81,7 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
     lacks_copies = is_late or (lacking is not None and lacking > OFFSITE_AFTER)
     why += ["The off-site RPO exceeds its limit."] if is_late else []
     why += [f"The off-site copy is failing: {offsite['trouble']}."] if offsite.get("trouble") else []
+    why += offsite_history.conflicts(data)
     steps = [
         window.get("mend") if state == BROKEN else "",
         _UNREACHABLE_HINT if unreachable else "",
@@ -185,8 +186,9 @@ def count_damaged(data: Fields) -> int:
 
 
 def failed_verifications(data: Fields) -> tuple[Mapping[str, Any], ...]:
-    """Return the full backups whose last restore verification did not pass."""
-    return tuple(full for full in fulls(data) if full.get("verdict") not in ("", None, PASS))
+    """Return the full backups whose last restore verification did not pass, and likewise the off-site copy."""
+    offsite = {**offsite_history.verification(data), "name": "The off-site copy"}
+    return tuple(full for full in (*fulls(data), offsite) if full.get("verdict") not in ("", None, PASS))
 
 
 def last_full(data: Fields) -> Optional[float]:
@@ -227,3 +229,4 @@ def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str
     if rpo is not None:
         shown = "unlimited" if math.isinf(rpo) else format_duration(rpo)
         yield "off-site RPO", f"{shown} (limit {format_duration(limit)})" if limit else shown
+    yield from offsite_history.facts(data, now)

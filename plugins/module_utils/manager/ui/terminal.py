@@ -11,7 +11,7 @@ from typing import Any, Iterable, Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
 from ...units import format_duration, format_milliseconds
-from . import backup_status, backup_timelines, formatting, lag_status, member_status, severity
+from . import backup_status, backup_timelines, formatting, lag_status, member_status, offsite_history, severity
 
 _SIGNS = {severity.PERSON: "x", severity.ACTING: ">", severity.NOTICE: "!", severity.QUIET: "=", severity.WELL: "."}
 _COLOURS = {
@@ -347,15 +347,18 @@ def _gaps_and_fulls(data: member_status.Fields, now: float, pen: Styler) -> Iter
     yield from _labelled("gap", gaps, pen)
     is_forked = backup_timelines.is_forked(data)
     yield from _table([tuple(map(str.upper, backup_timelines.HEADINGS)), *backup_timelines.rows(data)], pen)
-    rows = [("FULL BACKUP", "SOURCE", *["TIMELINES"] * is_forked, "PITR FROM", "TO", "LAST VERIFIED")]
+    rows = [("FULL BACKUP", "SOURCE", *["TIMELINES"] * is_forked, "PITR FROM", "TO", "LAST VERIFIED", "AUTHENTICATED")]
     for full in reversed(backup_status.fulls(data)):
         proven = real(full.get("proven_at"))
         failed = f"failed: {clean(full.get('verdict'))}" if full.get("verdict") else "never"
         tried = f"{format_duration(formatting.age(proven, now), coarse=True)} ago" if proven is not None else failed
         start, end = (clean(utc(full.get(key))) for key in ("start", "end"))
+        signed = "signed" if full.get("signed") else "no"
         serves = [backup_timelines.of_backup(full)] * is_forked
-        rows.append((clean(full.get("name")), clean(full.get("source")), *serves, start, end, tried))
+        rows.append((clean(full.get("name")), clean(full.get("source")), *serves, start, end, tried, signed))
     yield from _table(rows, pen)
+    offsite = (tuple(map(clean, row)) for row in offsite_history.rows(data))
+    yield from _table([offsite_history.HEADINGS, *offsite], pen)
 
 
 def _table(rows: Sequence[Sequence[str]], pen: Styler) -> Iterator[str]:
