@@ -95,11 +95,14 @@ def _continued_alone(own: Optional[TermRow], new_primary: NewPrimary) -> list[Re
 
 
 def apply_if_unreadable(
-    errant: Errant, state: ServerState, found: Replica, session: Session, paths: ServerPaths, *, stall: float
+    errant: Errant, state: ServerState, found: Replica, session: Session, paths: ServerPaths, *, stall: Optional[float]
 ) -> bool:
     """Apply relay logs that only mysqld can decrypt, and return whether it did. The receiver must be stopped.
 
     mysqld sends no relay log, so their errant transactions can be archived only from its binlog.
+
+    :param stall: as for ``wait_executed``. A caller that holds the cluster lock gives None, and retries.
+    :raises HaError: ``not_applied``, ``applier_broken``.
     """
     if not errant.unapplied or is_registered(state, found) or (state.applier and state.applier.delay):
         return False
@@ -110,7 +113,7 @@ def apply_if_unreadable(
         return False  # archiving reports it, after the proof was checked
     repoint.start_applier(session, within=STATEMENT_WITHIN)
     repoint.wait_executed(session, within=STATEMENT_WITHIN, stall=stall)
-    repoint.stop_applier(session, within=stall)
+    repoint.stop_applier(session, within=STATEMENT_WITHIN)
     return True
 
 

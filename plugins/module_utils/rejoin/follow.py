@@ -201,7 +201,7 @@ class RejoinService:
             self._stop_replication()
             state = read_state(self._session, within=STATEMENT_WITHIN)
             extra = errant.find(state, new_primary)
-        if errant.apply_if_unreadable(extra, state, found, self._session, self._settings.paths, stall=STALLED_AFTER):
+        if errant.apply_if_unreadable(extra, state, found, self._session, self._settings.paths, stall=None):
             state = read_state(self._session, within=STATEMENT_WITHIN)
             extra = errant.find(state, new_primary)
         finding = self._check_proof(state, new_primary, primary) if extra.applied else Finding()

@@ -296,6 +296,18 @@ def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discard
     ]
 
 
+def test_relay_logs_that_only_mysqld_can_decrypt_are_applied_and_never_discarded(scene: Any, monkeypatch) -> None:
+    def start_applier(*_args: Any, **_kwargs: Any) -> None:
+        scene.own = dataclasses.replace(scene.own, executed=scene.own.received)
+
+    received(scene, "3:1")
+    monkeypatch.setattr(errant, "read_index", lambda *_args: ["relay-bin.000001"])
+    monkeypatch.setattr(errant.log_file, "lacks_key", lambda *_paths: True)
+    monkeypatch.setattr(follow.repoint, "start_applier", start_applier)
+    assert scene.service.run() == 0
+    assert ("db2", "to_be_cloned", str(gtids("3:1"))) in scene.log and "discard" not in scene.log
+
+
 @pytest.mark.parametrize("doubt", ["unproven promotion", "never a primary's", "binlogs purged"])
 def test_relay_logs_that_may_matter_are_archived_and_kept(scene: Any, doubt: str) -> None:
     received(scene, "4:1" if doubt == "never a primary's" else "3:1")
