@@ -156,7 +156,10 @@ class _Round:
         return _expect("reported", conditions)
 
     def _archived(self, lost: Mapping[str, Any], acknowledged: Sequence[int]) -> Check:
-        changes = map(json.loads, self._stage.hosts.run(self._old, "cat", f"{lost['archive']}/rows.jsonl").splitlines())
+        changes = map(
+            json.loads,
+            self._stage.hosts.run(self._old, "mysql-ha-decrypt", f"{lost['archive']}/rows.jsonl").splitlines(),
+        )
         rows = sorted(each["after"]["id"] for each in changes if each["schema"] == incident.SCHEMA)
         return check("rows", [f"it has {rows}"] if rows != list(acknowledged) else [], str(rows))
 

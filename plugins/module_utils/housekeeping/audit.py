@@ -11,6 +11,7 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server import differing_tables
+from ..server.log_encryption import encryption_findings
 from ..server.session import Session
 from ..server.state import HostReport
 from ..server.table_list import read_tables
@@ -47,6 +48,7 @@ class Audit:
         self._disks: Sequence[facts.Disk] = ()
         self._skipped: Sequence[str] = ()
         self._unreadable: Sequence[str] = ()
+        self._of_encryption: Sequence[Finding] = ()
         self._of_primary: Sequence[Finding] = ()
         self._inspection = InspectionTrigger()
         self.settings: Optional[Config] = None
@@ -83,6 +85,7 @@ class Audit:
             self._certificates = {**facts.certificates(session), **self._others(session)}
             self._skipped = [] if role["writable"] else facts.skipped_terms(session)
             self._unreadable = facts.unreadable_paths(session)
+            self._of_encryption = list(encryption_findings(session, within=WITHIN))
             self._disks, self._host_due = facts.disks(facts.directories(session)), now + _HOST_EVERY
         differing = []
         if role["writable"]:
@@ -100,6 +103,7 @@ class Audit:
             *findings.of_disks(self._disks),
             *findings.of_unreadable(self._unreadable),
             *findings.of_conntrack(tracked),
+            *self._of_encryption,
             *self._of_primary,
         ]
         if self.readers and facts.compresses(session):

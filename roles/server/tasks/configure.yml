@@ -61,6 +61,11 @@
         owner: root
         group: root
         mode: "0644"
+      - path: /usr/local/bin/mysql-ha-decrypt
+        content: "{{ lookup('ansible.builtin.template', 'mysql-ha-decrypt.j2') }}"
+        owner: root
+        group: root
+        mode: "0755"
       - path: "{{ __server_directory }}/housekeeping.json"
         content: "{{ __server_housekeeping | to_nice_json }}\n"
         mode: "0600"

@@ -39,6 +39,10 @@
           ansible.builtin.include_tasks: keyring.yml
           when: __server_has_keyring
 
+        - name: Check what binlog encryption needs
+          ansible.builtin.include_tasks: binlog_encryption.yml
+          when: __server_encrypts_binlog | bool
+
         - name: Validate the new configuration
           ansible.builtin.import_tasks: validate_config.yml
 

@@ -45,6 +45,12 @@ __server_apt_unprepared: No package matching|python3-apt must be installed
 # Nor does it install python3-debian, which deb822_repository needs.
 __server_can_add_repository: "{{ not (ansible_check_mode and __server_packages_found.missing_packages) }}"
 __server_has_keyring: "{{ lookup('lossless.mysql_ha.value', 'server_keyring') == 'file' }}"
+__server_encrypts_binlog: >-
+  {{ server_settings | dict2items | selectattr('key', 'match', '(loose.)?binlog.encryption$') | map(attribute='value')
+     | map('string') | map('lower') | reject('in', ['false', 'off', '0']) | list | length > 0 }}
+__server_verifies_binlog: >-
+  {{ (__server_encrypts_binlog | bool or __server_print_defaults.stdout is search('(?mi)^--(loose.)?binlog.encryption(=(on|true|1))?$'))
+     and server_settings | select('search', 'source.verify.checksum') | list | length == 0 }}
 __server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
 __server_keyring: "{{ __server_keyring_found.stdout | from_json }}"
 # A running server that this role has not configured yet.
