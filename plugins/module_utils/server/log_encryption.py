@@ -11,13 +11,12 @@ from .session import Session
 
 KEY_PROGRAM = "/etc/lossless-mysql-ha/binlog-key"
 """Optional. Prints, in hexadecimal, the master key whose ID is its argument."""
-OPTION_FILES = ("/etc/my.cnf", "/etc/mysql/my.cnf")
+OPTION_FILES = option_files.FIRST_FILES
 
 
 def server_options() -> Mapping[str, str]:
     """Return what the option files give mysqld at its next start."""
-    texts = (text for path in OPTION_FILES for _path, text in option_files.read_with_includes(path, {}))
-    return option_files.parse_option_file("\n".join(texts), ("server", *option_files.SECTIONS))
+    return dict(option for path in OPTION_FILES for option in option_files.read_server_options(path).items())
 
 
 def encryption_findings(session: Session, *, within: float) -> Iterator[tuple[str, str]]:
