@@ -45,6 +45,12 @@ MUTANTS: Mapping[str, Mutant] = {
         "bounded",
         (Edit(f"{_LIBRARY}/backup/offsite/follow.py", "self._upload_open_file()\n", "True, None\n"),),
     ),
+    # A download does not offer the backups that local retention has removed.
+    "removals_obeyed": Mutant(
+        "offsite_history",
+        "recalled",
+        (Edit(f"{_LIBRARY}/backup/offsite/bring.py", "wanted.only_retained and ", ""),),
+    ),
     # Hosts with data are overwritten without confirmation.
     "confirmation_assumed": Mutant(
         "rollback",

@@ -45,6 +45,13 @@ class ObjectStore:
     def objects(self) -> set[str]:
         return set(self._rclone("lsf", "--recursive", "--files-only", REMOTE).splitlines())
 
+    def read(self, name: str) -> str:
+        return self._rclone("cat", f"{REMOTE}/{name}")
+
+    def add(self, name: str, text: str) -> None:
+        self._hosts.put(CONTROL_HOST, _PLACE, "added", text)
+        self._rclone("copyto", f"{_PLACE}/added", f"{REMOTE}/{name}")
+
     def _rclone(self, *arguments: str) -> str:
         return self._run(f"{_PLACE}/rclone", f"--config={_PLACE}/rclone.conf", "--quiet", *arguments)
 

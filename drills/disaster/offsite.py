@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import secrets
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from drills.core.checks import Check
 from drills.disaster import judge
@@ -28,15 +28,21 @@ _SETTINGS = {
 }
 
 
-def site_lost(stage: Stage) -> Iterator[Check]:
-    servers, store = stage.servers, ObjectStore(stage.hosts)
+def set_up(stage: Stage, **more: object) -> tuple[ObjectStore, str]:
+    """Start the store, and prepare an empty backup host for encrypted off-site backups. Return the key too."""
+    store, settings = ObjectStore(stage.hosts), {**_SETTINGS, **more}
     key = base64.b64encode(secrets.token_bytes(32)).decode() + "\n"
     store.start()
-    stage.cleanups += [store.remove, lambda: _deploy_default_backups(stage)]
+    stage.cleanups += [store.remove, lambda: _deploy_default_backups(stage, settings)]
     stage.archive.wipe()
     _install_operator_files(stage, store, key)
-    stage.playbooks.variables.update(_SETTINGS)
+    stage.playbooks.variables.update(settings)
+    return store, key
 
+
+def site_lost(stage: Stage) -> Iterator[Check]:
+    servers = stage.servers
+    store, key = set_up(stage)
     with stage.load() as load:
         backup, old = stage.prepare(load), servers.uuids()
         wait_until(
@@ -80,10 +86,10 @@ def _install_operator_files(stage: Stage, store: ObjectStore, key: str) -> None:
     stage.hosts.put(HOST, CONFIGURATION, _KEY, key)
 
 
-def _deploy_default_backups(stage: Stage) -> None:
+def _deploy_default_backups(stage: Stage, settings: Iterable[str]) -> None:
     """Replace the encrypted repository, which other drills could not read, and a mutant's services."""
     stage.playbooks.collections = None
     stage.archive.wipe()
-    for name in _SETTINGS:
+    for name in settings:
         del stage.playbooks.variables[name]
     stage.playbooks.run("backup")

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from drills.core.checks import Check, trouble
 from drills.core.drill import GROUP_CASE
 from drills.core.rounds import run_case, write_report
-from drills.disaster import judge, offsite, rollback, staging, survivors, total_loss
+from drills.disaster import history, judge, offsite, rollback, staging, survivors, total_loss
 from drills.disaster.mutants import MUTANTS
 from drills.disaster.stage import ERRORS, Stage
 from drills.paths import REPORTS
@@ -44,6 +44,10 @@ DRILLS: Mapping[str, Drill] = {
     "total_loss_offsite": Drill(
         "The backup host is lost too, and the cluster is restored from the off-site copy",
         {"site_lost": offsite.site_lost},
+    ),
+    "offsite_history": Drill(
+        "A moment that local retention has dropped is restored from the off-site copy",
+        {"restored": history.restored, "rolled_back": history.rolled_back},
     ),
     "rollback": Drill(
         "A live cluster is rolled back twice, and each discarded timeline stays restorable", {"twice": rollback.twice}

@@ -54,7 +54,7 @@ def settled(name: str, problems: Callable[[], Sequence[str]], message: str) -> C
         time.sleep(1.0)
 
 
-def _ids_query(writes: Sequence[Write]) -> str:
+def ids_query(writes: Sequence[Write]) -> str:
     ids = [each.id for each in writes]
     return f"SELECT id FROM lossless_drill.ledger WHERE id BETWEEN {min(ids, default=0)} AND {max(ids, default=0)}"
 
@@ -134,7 +134,7 @@ class Stage:
         }
 
     def ids(self, name: str, writes: Sequence[Write]) -> set[int]:
-        return set(map(int, self.hosts.sql(name, _ids_query(writes)).split()))
+        return set(map(int, self.hosts.sql(name, ids_query(writes)).split()))
 
     # --- checks ------------------------------------------------------------------------------------------------------
     def has_rows(self, name: str, load: Load, kept: History, servers: Servers | None = None) -> Check:
@@ -153,7 +153,7 @@ class Stage:
 
         def compare() -> Check:
             self.playbooks.run("point_in_time", mysql_ha_restore_into=_COPY, **target)
-            ids = set(map(int, self.archive.query_copy(_COPY, _ids_query(writes)).split()))
+            ids = set(map(int, self.archive.query_copy(_COPY, ids_query(writes)).split()))
             return judge.rows(name, writes, kept, {f"the copy with {target}": ids})
 
         found = attempt(name, compare)

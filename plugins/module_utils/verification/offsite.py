@@ -13,7 +13,7 @@ from .. import durable_file
 from ..backup import repository_reader
 from ..backup.coverage import ArchivedBinlog
 from ..backup.manifest import MANIFEST
-from ..backup.offsite import trial_download
+from ..backup.offsite import names, trial_download
 from ..backup.repository import Repository
 from ..errors import HaError, os_error
 from . import run
@@ -62,8 +62,8 @@ def _downloaded_backup(repository: Repository) -> str:
     if "error" in found:
         raise HaError(**found["error"])
     for name, why in found["missing"].items():
-        # An unusable manifest is that of another backup, which the catalogue reports.
-        if not name.endswith(f"/{MANIFEST}"):
+        # Unusable metadata is that of another backup, which the catalogue reports.
+        if not name.endswith((f"/{MANIFEST}", f"/{names.DIRECTORIES}")):
             raise HaError("offsite_damaged", f"{name}: {why}", evidence={"file": name}, next_step=_NEXT_STEP)
     return str(found["fulls"][0])
 
