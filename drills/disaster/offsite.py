@@ -23,6 +23,7 @@ _KEY = "backup.key"
 _SETTINGS = {
     "backup_offsite_remote": REMOTE,
     "backup_key_file": f"{CONFIGURATION}/{_KEY}",
+    "mysql_ha_backup_key": "",
     "backup_offsite_rpo": BOUND,
     "backup_offsite_on_calendar": "minutely",
 }
