@@ -20,7 +20,7 @@ from ..server.session import Session
 from ..server.state import ServerState, TermRow
 from ..topology.lineage import abandoned
 from ..topology.observe import Members
-from . import peers, record
+from . import peers, record, without_gtid
 from .plan import NewPrimary, acknowledgement_risks, surplus
 from .rewind import ArchiveSettings, archive_transactions
 from .stopped_server import ServerPaths
@@ -69,7 +69,7 @@ def find_acknowledgement_risks(errant: Errant, state: ServerState, pool: Members
     :raises HaError: the primary could not be queried.
     """
     since = state.term.term if state.term else 0
-    reasons: list[Reason] = []
+    reasons = without_gtid.find_risks(errant.gtids)
     for origin in sorted(errant.gtids.uuids):
         new_primary = peers.successor(pool, found, origin, within=STATEMENT_WITHIN, since=since)
         reasons += _continued_alone(state.term, new_primary)
@@ -128,9 +128,9 @@ def archive(
 
     :raises HaError: as ``archive.archive``.
     """
-    directories = []
-    if errant.applied:
-        directories += _archive_applied(errant.applied, paths, archive_settings, now, apply)
+    applied, directories = without_gtid.split_archived(errant.applied)
+    if applied:
+        directories += _archive_applied(applied, paths, archive_settings, now, apply)
     if errant.unapplied:
         relay_logs = ServerPaths(paths.data_directory, _relay_log_index(session))
         directories.append(archive_transactions(errant.unapplied, relay_logs, archive_settings, now=now, apply=apply))

@@ -33,6 +33,7 @@ from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
 from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet
+from ..housekeeping.anonymous import mark_local_server
 from ..replication import receivers, repoint
 from ..server.accounts import replication_user
 from ..server.executed import read_executed
@@ -420,6 +421,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return EXIT_CONFIG
     service = RejoinService(loaded, _log, now=time.time, host=socket.gethostname())
     try:
+        mark_local_server(_log)
         return service.run()
     except HaError as error:
         _log(str(error))
