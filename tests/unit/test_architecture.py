@@ -68,7 +68,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "binlog": frozenset({"base", "durable_file", "server"}),
     "rows": frozenset({"base", "server"}),
     "startup": frozenset({"base", "server", "durable_file"}),
-    "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup"},
+    "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog"},
     "certificates": _READING | {"config_file", "durable_file", "housekeeping"},
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING | {"durable_file"},

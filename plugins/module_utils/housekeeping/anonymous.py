@@ -17,6 +17,8 @@ import shutil
 from typing import Callable, Iterable, Optional, Sequence
 
 from .. import durable_file
+from ..binlog import log_file
+from ..errors import HaError
 from ..gtid import GtidSet, union
 from ..mysql_errors import ER
 from ..server import binlog_listing, schema, stand_in
@@ -25,10 +27,9 @@ from ..server.stand_in import DIRECTORY
 from ..startup.unchecked_starts import file_number, files_since
 from . import config
 from .harmless_errant import changes_no_data
+from .inspection_trigger import MODE_SET_AT
 
 WITHIN = 30.0
-MODE_SET_AT = """(SELECT CONCAT(UNIX_TIMESTAMP(SET_TIME)) FROM performance_schema.variables_info
-    WHERE VARIABLE_NAME = 'gtid_mode' AND VARIABLE_SOURCE = 'DYNAMIC')"""
 _SERVER = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.gtid_mode AS mode, {MODE_SET_AT} AS set_at,
     @@GLOBAL.log_bin_basename AS base, @@GLOBAL.read_only AS read_only, @@GLOBAL.gtid_executed AS executed"""
 _CLONED_AT = """SELECT UNIX_TIMESTAMP(BEGIN_TIME) AS at FROM performance_schema.clone_status
@@ -40,9 +41,8 @@ _MEMBER_SINCE = (
         WHERE JSON_CONTAINS(members, JSON_OBJECT('server_uuid', LOWER(@@GLOBAL.server_uuid)))""",
     f"SELECT TIMESTAMPDIFF(SECOND, '1970-01-01', MIN(first_written_at)) AS at FROM {schema.SCHEMA}.group_heartbeat",
 )
-_PEERS_ONLINE = """SELECT 1 FROM performance_schema.replication_group_members
-    WHERE MEMBER_STATE = 'ONLINE' AND MEMBER_ID <> @@GLOBAL.server_uuid"""
-_IN_GROUP = "SELECT 1 FROM performance_schema.replication_group_members WHERE MEMBER_STATE <> 'OFFLINE'"
+_GROUP = """SELECT MEMBER_ID AS id, MEMBER_STATE AS state FROM performance_schema.replication_group_members
+    WHERE MEMBER_STATE <> 'OFFLINE'"""
 _ANONYMOUS, _HEAD = "Anonymous_Gtid", 12
 
 Log = Callable[[str], None]
@@ -140,7 +140,7 @@ def _search(session: Session, server: Row, known: Progress, directory: str) -> P
         if number >= first and not (since and _is_older(path, since)) and _has_anonymous(session, path, whole=whole):
             found.append(path)
     earlier = [path for path in known.earlier if path in listed]
-    if not known.file and not server["read_only"]:
+    if not known.file and not server["read_only"] and server["mode"] == "ON":
         # The replicas may have been cloned from it since, and a stand-in would keep them from reconnecting.
         found, earlier = [], found
     return dataclasses.replace(now, file=numbers[-1], pending=sorted({*known.pending, *found}), earlier=earlier)
@@ -174,8 +174,8 @@ def _add_stand_ins(session: Session, server: Row, progress: Progress, directory:
         path: stand_in.for_file(progress.server_uuid, file_number(path), generation) for path in progress.pending
     }
     if new := union(by_path.values()) - GtidSet.parse(server["executed"]):
-        if session.query(_IN_GROUP, within=WITHIN):
-            if not session.query(_PEERS_ONLINE, within=WITHIN):
+        if group := session.query(_GROUP, within=WITHIN):
+            if [each["id"] for each in group if each["state"] == "ONLINE"] == [progress.server_uuid]:
                 return False
             session.execute("STOP GROUP_REPLICATION", within=4 * WITHIN)
         session.execute("SET GLOBAL gtid_purged = %s", (f"+{new}",), within=WITHIN)
@@ -188,14 +188,15 @@ def _add_stand_ins(session: Session, server: Row, progress: Progress, directory:
 def _save_copy(path: str, copy: str) -> str:
     """Keep the file from expiry and from a clone. Return the outcome, for the log."""
     try:
-        with open(path, "rb") as source, open(f"{copy}.new", "wb") as target:
-            shutil.copyfileobj(source, target)
-            target.flush()
-            os.fsync(target.fileno())
+        # MySQL deletes a master key at its rotation, so the copy gets the archive key if this host can decrypt it.
+        key = None if log_file.lacks_key(path) else log_file.key_for_copy(path)
+        with log_file.reading(path) if key else open(path, "rb") as source:
+            with open(f"{copy}.new", "wb") as file, log_file.writing(file, key) as target:
+                shutil.copyfileobj(source, target)
         os.rename(f"{copy}.new", copy)
         durable_file.sync_directory(os.path.dirname(copy))
-    except OSError as error:
+    except (HaError, OSError) as error:
         with contextlib.suppress(OSError):
             os.unlink(f"{copy}.new")
-        return f"cannot save that file: {error.strerror}"
+        return f"cannot save that file: {error}"
     return f"saved as {copy}"

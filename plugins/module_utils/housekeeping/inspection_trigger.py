@@ -9,13 +9,14 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from .. import commands, durable_file
 from ..server.session import Session
-from .anonymous import MODE_SET_AT
 from .config import WITHIN
 from .findings import Finding
 
 UNIT = "lossless-mysql-ha-inspection.service"
 RESULT = "/run/lossless-mysql-ha-inspection.json"
 NOT_CHECKED = "settings_not_checked"
+MODE_SET_AT = """(SELECT CONCAT(UNIX_TIMESTAMP(SET_TIME)) FROM performance_schema.variables_info
+    WHERE VARIABLE_NAME = 'gtid_mode' AND VARIABLE_SOURCE = 'DYNAMIC')"""
 _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 _POLL_EVERY, _AFTER_FINDING, _AT_LEAST_EVERY = 5.0, 30.0, 300.0
 _SIGNS = f"""SELECT @@GLOBAL.gtid_mode AS mode, {MODE_SET_AT} AS set_at,

@@ -27,6 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_st
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import ServiceReport
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import anonymous
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, event_states, read_lock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import primary_of_record
@@ -359,6 +360,27 @@ def test_quorum_is_restored_without_a_member_that_left_before(scenario):
     s3.start()
     scenario.converge(RECOVERED)
     assert {row, later} <= scenario.everywhere(s1) and scenario.read_status().state == "OK"
+
+
+@pytest.mark.long
+def test_member_with_a_transaction_without_gtid_leaves_until_it_is_cloned(scenario, tmp_path):
+    s3 = scenario.servers[2]
+    modes = [f"SET GLOBAL gtid_mode = {mode}" for mode in ("ON_PERMISSIVE", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")]
+    write = (
+        "SET GLOBAL super_read_only = OFF",
+        "INSERT INTO bank.entry VALUES (-1)",
+        "SET GLOBAL super_read_only = ON",
+    )
+    with scenario.as_root(s3) as session:
+        anonymous.mark(session, print, str(tmp_path))
+    s3.sql("STOP GROUP_REPLICATION", *modes[:2], *write, *modes[2:])
+    scenario.converge()
+    with scenario.as_root(s3) as session:
+        assert not anonymous.mark(session, print, str(tmp_path))
+    assert "without a GTID" in str(status.summary(scenario.read_status()))
+    assert scenario.refused() == {"errant_transactions"}
+    scenario.converge(RECOVERED, expendable=frozenset({"s3"}))
+    assert -1 not in scenario.everywhere(scenario.servers[0])
 
 
 @pytest.mark.long
