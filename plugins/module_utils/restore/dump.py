@@ -27,7 +27,7 @@ from ..server.dialect import Dialect, version_tuple
 from ..server.executed import executed
 from ..server.session import Session, StatementFailed
 from ..sql_text import identifier
-from . import clients, early_dump
+from . import clients, dump_programs, early_dump
 from .backup_files import BackupFiles
 
 _VIEW, _SCHEMA, _TABLE = "-schema-view.sql", "-schema-create.sql", "-schema.sql"
@@ -119,13 +119,13 @@ class _Loader:
             return self._load_early_dump()
         expected = self._select(dump_definitions.parse(recorded))
         if self.full.method == MYSQLDUMP:
-            self._execute(f"{DUMP}.sql")
+            self._feed(dump_programs.without_programs(self._pieces(f"{DUMP}.sql"), expected))
         else:
             self._load_files()
-            if self.selected is None:
-                self._execute(PROGRAMS)
-            else:
-                self._feed(dump_definitions.programs_script(expected))
+            if PROGRAMS in self.named:
+                # Not executed, but damage to any file of a backup must be noticed.
+                list(self._pieces(PROGRAMS))
+        dump_programs.create(self.session, expected, within=self.within)
         for view in (each for each in expected if each.broken):
             # It can be created if only its definer's privileges were missing. If not, the comparison names it.
             with contextlib.suppress(StatementFailed):
@@ -148,7 +148,7 @@ class _Loader:
             self._load_files(corrected)
             script, taken_at = self._read(PROGRAMS) or b"", self.full.started_at
             programs = early_dump.programs(script, taken_at, self.session, within=self.within)
-            self._feed(dump_definitions.programs_script(self._select(programs)))
+            dump_programs.create(self.session, self._select(programs), within=self.within)
             # Views come last because they may call stored functions.
             self._feed(piece for name in self._files(_VIEW) for piece in self._script(name))
         return early_dump.warnings(self._loaded(), by_fallback, by_mysqldump=self.full.method == MYSQLDUMP)

@@ -54,6 +54,9 @@ ODD = (
     "CREATE EVENT `eö` ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DISABLE COMMENT 'ö' DO SELECT '😀'",
     "SET sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES'",
     "CREATE PROCEDURE \"ansi\"() COMMENT 'a\\b''c' SELECT HEX('a\\')",
+    "SET sql_mode = 'ANSI_QUOTES'",
+    # The mysql client takes the backslash for an escape, and so ends the statement inside the comment.
+    'CREATE PROCEDURE split() SELECT 1 AS "a\\" -- ";; CREATE DATABASE leaked;; SELECT 1\n, 2',
     "SET sql_mode = DEFAULT",
     "ALTER DATABASE odd CHARSET utf8mb4",
 )

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from typing import Iterable, Iterator, Mapping, Sequence
+from typing import Iterable, Iterator, Mapping, Sequence, Union
 
 from ...errors import HaError
 from ...sql_text import identifier
@@ -100,19 +100,37 @@ def tables_script(definitions: Iterable[Definition]) -> Iterator[bytes]:
 def programs_script(definitions: Sequence[Definition], *, replace: bool = False) -> Iterator[bytes]:
     """Yield the script that follows the rows: routines, views, triggers, events, and schemas without tables.
 
+    A restore finds this text in the mysqldump files of all releases (``restore/dump_programs.py``), so it must stay.
+    """
+    yield b"SET NAMES utf8mb4;\nDELIMITER ;;\n"
+    for step in program_steps(definitions, replace=replace):
+        yield from (each + b";;\n" for each in (_for_client(step) if isinstance(step, Definition) else [step]))
+    yield b"DELIMITER ;\n"
+
+
+def _for_client(program: Definition) -> Iterator[bytes]:
+    # The client looks for the end of a statement, so it must know where such a character ends.
+    switch = program.charset in _ASCII_IN_CHARACTERS
+    yield (f"/*!\\C {program.charset} */ " if switch else "").encode() + program.settings.encode()
+    # The body may end with a comment.
+    yield program.statement + b"\n"
+    yield (b"/*!\\C utf8mb4 */ " if switch else b"") + _RESET
+
+
+def program_steps(definitions: Sequence[Definition], *, replace: bool = False) -> Iterator[Union[bytes, Definition]]:
+    """Yield the objects of ``programs_script``, and the statements around them.
+
     :param definitions: with the schema of each object, unless it has no ``database_collation``.
     :param replace: drop existing objects of the same names.
     """
     schemas = {each.schema: each for each in definitions if each.kind == SCHEMA}
-    yield b"SET NAMES utf8mb4;\nDELIMITER ;;\n"
-    yield from (_create_schema(each) + b";;\n" for each in schemas.values())
+    yield from map(_create_schema, schemas.values())
     for each in definitions:
         if each.kind not in (SCHEMA, TABLE) and not each.broken:
-            yield from (statement + b";;\n" for statement in _create_program(each, schemas, replace))
+            yield from _create_program(each, schemas, replace)
     for each in schemas.values():
         if each.statement.endswith(READ_ONLY):
-            yield f"ALTER DATABASE {identifier(each.schema)} READ ONLY = 1;;\n".encode()
-    yield b"DELIMITER ;\n"
+            yield f"ALTER DATABASE {identifier(each.schema)} READ ONLY = 1".encode()
 
 
 def _create_schema(schema: Definition) -> bytes:
@@ -120,7 +138,9 @@ def _create_schema(schema: Definition) -> bytes:
     return statement.replace(b"CREATE DATABASE ", b"CREATE DATABASE IF NOT EXISTS ", 1)
 
 
-def _create_program(program: Definition, schemas: Mapping[str, Definition], replace: bool) -> Iterator[bytes]:
+def _create_program(
+    program: Definition, schemas: Mapping[str, Definition], replace: bool
+) -> Iterator[Union[bytes, Definition]]:
     schema = identifier(program.schema)
     yield f"USE {schema}".encode()
     if replace and program.kind != TRIGGER:
@@ -128,12 +148,7 @@ def _create_program(program: Definition, schemas: Mapping[str, Definition], repl
     # A stored program keeps the default collation that its schema had when it was created.
     if program.database_collation:
         yield f"ALTER DATABASE {schema} COLLATE {identifier(program.database_collation)}".encode()
-    # The client looks for the end of a statement, so it must know where such a character ends.
-    switch = program.charset in _ASCII_IN_CHARACTERS
-    yield (f"/*!\\C {program.charset} */ " if switch else "").encode() + program.settings.encode()
-    # The body may end with a comment.
-    yield program.statement + b"\n"
-    yield (b"/*!\\C utf8mb4 */ " if switch else b"") + _RESET
+    yield program
     if program.database_collation:
         default = re.findall(rb"DEFAULT CHARACTER SET \w+(?: COLLATE \w+)?", schemas[program.schema].statement)[-1]
         yield f"ALTER DATABASE {schema} ".encode() + default
