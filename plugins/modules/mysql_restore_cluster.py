@@ -136,8 +136,12 @@ options:
     type: list
     elements: dict
     default: []
+  password_hashes:
+    description: Internal. The action plugin computes it from O(passwords).
+    type: dict
+    default: {}
   passwords:
-    description: Their passwords, by duty.
+    description: Their passwords, by duty. The host receives only hashes, and for V(archived) the archiver's password.
     type: dict
     default: {}
   replication_user_prefix:
@@ -335,6 +339,7 @@ SPEC = {
     "new_members": {"type": "list", "elements": "dict", "default": []},
     "primary": {"type": "str", "default": ""},
     "accounts": {"type": "list", "elements": "dict", "default": []},
+    "password_hashes": {"type": "dict", "default": {}, "no_log": True},
     "passwords": {"type": "dict", "default": {}, "no_log": True},
     "replication_user_prefix": {"type": "str", "default": "lossless_repl_"},
     "port": {"type": "int", "default": 3306},
@@ -378,7 +383,9 @@ class Steps:
         self.logs = [decode(Log, each) for each in params["logs"]]
         self.run_id = (params["checkpoint"] or {}).get("run_id")
         self.accounts = donor.Accounts(
-            [Account(**each) for each in params["accounts"]], params["passwords"], params["replication_user_prefix"]
+            [Account(**each) for each in params["accounts"]],
+            params["password_hashes"],
+            params["replication_user_prefix"],
         )
         files = (f"{params['tls_directory']}/{name}" for name in ("cert.pem", "key.pem", "ca.pem"))
         self.listener = Listener(params["port"], *files)
@@ -393,7 +400,7 @@ class Steps:
 
     def archived(self):
         user = next((each.user for each in self.accounts.wanted if each.duty == STREAM), "")
-        login = Login(user, self.accounts.passwords.get(STREAM, ""), ca=self.listener.ca)
+        login = Login(user, self.params["passwords"].get(STREAM, ""), ca=self.listener.ca)
         return run.archive(self.request, self.run_id, self.hosts, login, self.codec)
 
     def selected(self):

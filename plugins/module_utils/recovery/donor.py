@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Any, Iterator, Mapping, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from ..backup.manifest import SETTINGS
 from ..clone.facts import read_clone_facts
@@ -18,8 +18,8 @@ from ..errors import HaError
 from ..group import metadata
 from ..group.state import RECOVERY_PREFIX
 from ..restore.instance import RestoredCopy
-from ..server import accounts, event_states, scheduled_events, schema
-from ..server.session import LOCAL_USER, ConnectFailed, Login, Session
+from ..server import accounts, event_states, password_hash, scheduled_events, schema
+from ..server.session import LOCAL_USER, Session
 from ..server.state import TermRow
 from ..sql_text import identifier
 from .local_host import read_peers
@@ -28,27 +28,29 @@ from .model import MIGRATION, Checkpoint
 SERVER_OPTIONS = ("--plugin-load-add=auth_socket.so",)
 """The copy needs this plugin for the account of the hosts' root users. The members load it from their option file."""
 _WITHIN = 60.0
-_PROBE = "lossless_password_probe"
 # No role creates the accounts of the drills and of XtraBackup.
 _DEFAULT_USERS = frozenset(
     {f"lossless_{duty}" for duty in accounts.DUTIES if duty not in (accounts.DRILL, accounts.XTRABACKUP)}
-    | {"mysql_router_lossless", _PROBE}
+    | {"mysql_router_lossless", "lossless_password_probe"}
 )
 _DEFAULT_PREFIXES = ("lossless_repl_", RECOVERY_PREFIX)
 # The members load these from their option file, and do not start beside the former semi-sync plugins.
 _FORGET_OUR_PLUGINS = (
     "DELETE FROM mysql.plugin WHERE LEFT(name, 14) = 'rpl_semi_sync_' OR name IN ('clone', 'auth_socket')"
 )
-_ACCOUNTS = """SELECT User AS user, Host AS host, plugin AS plugin, HEX(authentication_string) AS hash,
+_ACCOUNTS = """SELECT User AS user, Host AS host, HEX(authentication_string) AS hash,
     password_lifetime AS lifetime FROM mysql.user"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Accounts:
-    """The collection's accounts in the inventory. ``passwords``: by duty; ``prefix``: of the replication accounts."""
+    """The collection's accounts in the inventory. ``prefix``: of the replication accounts.
+
+    ``hashes``: of each duty's password. The first is stored, and the others are compared with those in the copy.
+    """
 
     wanted: Sequence[accounts.Account]
-    passwords: Mapping[str, str] = dataclasses.field(repr=False)
+    hashes: Mapping[str, Sequence[str]] = dataclasses.field(repr=False)
     prefix: str = ""
 
     def is_ours(self, user: str) -> bool:
@@ -81,14 +83,14 @@ def prepare(copy: RestoredCopy, inventory: Accounts, checkpoint: Checkpoint) -> 
     """Prepare the running copy for cloning. Safe to repeat.
 
     :returns: ``obsolete_accounts``, which are locked here and dropped by the first primary, and ``warnings``.
-    :raises HaError: ``password_reused``.
+    :raises HaError: ``password_reused``, ``password_hashes_needed``.
     """
     is_copy = checkpoint.is_copy and checkpoint.source_cluster != MIGRATION
     with contextlib.closing(copy.session(within=_WITHIN)) as session:
         session.execute("SET GLOBAL super_read_only = OFF", within=_WITHIN)
         existing = [row for row in session.query(_ACCOUNTS, within=_WITHIN) if inventory.is_ours(str(row["user"]))]
         if is_copy:
-            _refuse_reused_passwords(session, copy, existing, inventory)
+            _refuse_reused_passwords(existing, inventory)
         # No backup precedes a migration, and its source must not receive these accounts if it replicates back.
         obsolete = _replace_accounts(session, existing, inventory, log_later=checkpoint.source_cluster != MIGRATION)
         session.execute(_FORGET_OUR_PLUGINS, within=_WITHIN)
@@ -120,8 +122,11 @@ def _replace_accounts(
         session.execute(f"ALTER USER IF EXISTS {name} ACCOUNT LOCK", within=_WITHIN)
     for account in inventory.wanted:
         session.execute(f"DROP USER IF EXISTS {account.sql_name}", within=_WITHIN)
-        password = inventory.passwords[account.duty]
-        accounts.ensure(session, account, password, set_password=True, dry=False, within=_WITHIN, log_later=log_later)
+        lifetime = f"INTERVAL {accounts.NOT_LOGGED_YET} DAY" if log_later else "NEVER"
+        for stored in inventory.hashes.get(account.duty, ())[:1]:
+            how = f"IDENTIFIED WITH {password_hash.PLUGIN} AS 0x{stored.encode().hex()} PASSWORD EXPIRE {lifetime}"
+            session.execute(f"CREATE USER {account.sql_name} {how}", within=_WITHIN, secret=True)
+        accounts.ensure(session, account, "", set_password=False, dry=False, within=_WITHIN, log_later=log_later)
     return obsolete
 
 
@@ -140,14 +145,22 @@ def _admit_host_root(session: Session) -> None:
         session.execute("ALTER USER root@localhost IDENTIFIED WITH auth_socket", within=_WITHIN)
 
 
-def _refuse_reused_passwords(
-    session: Session, copy: RestoredCopy, existing: Sequence[Mapping[str, Any]], inventory: Accounts
-) -> None:
+def _refuse_reused_passwords(existing: Sequence[Mapping[str, Any]], inventory: Accounts) -> None:
     """Refuse an inventory whose passwords would admit the copy's services to the original cluster."""
     # The marked accounts are the inventory's own, from an interrupted run.
-    original = [row for row in existing if row["hash"] and row["lifetime"] != accounts.NOT_LOGGED_YET]
-    passwords = {each.duty: inventory.passwords[each.duty] for each in inventory.wanted}
-    reused = sorted({duty for row in original for duty in _matching_duties(session, copy, row, passwords)})
+    rows = [row for row in existing if row["hash"] and row["lifetime"] != accounts.NOT_LOGGED_YET]
+    original = {bytes.fromhex(row["hash"]).decode(errors="replace") for row in rows}
+    settings = set(map(password_hash.setting_of, original)) - {""}
+    hashes = {each.duty: inventory.hashes[each.duty] for each in inventory.wanted if each.duty in inventory.hashes}
+    if any(settings - set(map(password_hash.setting_of, each)) for each in hashes.values()):
+        # The action plugin answers this.
+        raise HaError(
+            "password_hashes_needed",
+            "the inventory's passwords were not compared with those of the original cluster",
+            evidence={"settings": sorted(settings)},
+            next_step="Run the task again, without async.",
+        )
+    reused = sorted(duty for duty, each in hashes.items() if original.intersection(each))
     if reused:
         variables = ", ".join(f"mysql_ha_{duty}_password" for duty in reused if duty != accounts.RECOVERY)
         raise HaError(
@@ -156,22 +169,6 @@ def _refuse_reused_passwords(
             evidence={"duties": reused},
             next_step="Give the copy's inventory its own passwords, and run the playbook again.",
         )
-
-
-def _matching_duties(
-    session: Session, copy: RestoredCopy, row: Mapping[str, Any], passwords: Mapping[str, str]
-) -> Iterator[str]:
-    """Yield the duties whose password matches an account's hash, by logging in to a local account with that hash."""
-    how = f"IDENTIFIED WITH {identifier(str(row['plugin']))} AS 0x{row['hash']}"
-    session.execute(f"DROP USER IF EXISTS {_PROBE}@localhost", within=_WITHIN)
-    session.execute(f"CREATE USER {_PROBE}@localhost {how}", within=_WITHIN, secret=True)
-    for duty, password in passwords.items():
-        with contextlib.suppress(ConnectFailed):
-            Session.connect(
-                _PROBE, "localhost", 0, Login(_PROBE, password, unix_socket=copy.socket), within=_WITHIN
-            ).close()
-            yield duty
-    session.execute(f"DROP USER {_PROBE}@localhost", within=_WITHIN)
 
 
 def _disconnect_remote_tables(session: Session) -> list[str]:
