@@ -4,7 +4,10 @@
 - name: Publish the result for the next workflow job, which cannot read this job's files
   ansible.builtin.set_stats:
     aggregate: false
-    data: "{{ {'lossless_' ~ artifact_name: {'verdict': artifact.verdict, 'summary': artifact.summary | default([])}} }}"
+    # That job may evaluate them, and they quote table names and error messages. So Jinja's delimiters are broken up.
+    data: >-
+      {{ {'lossless_' ~ artifact_name: {'verdict': artifact.verdict, 'summary': artifact.summary | default([])}}
+         | to_json | regex_replace('[{](?=[#%{])', '{ ') | from_json }}
 
 - name: Write the report
   block:

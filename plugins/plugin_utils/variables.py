@@ -24,7 +24,7 @@ from ansible.module_utils.common.yaml import yaml_load
 from ansible.utils.display import Display
 
 from ..module_utils import detection
-from . import applications, values
+from . import applications, values, weak_secrets
 from .values import InvalidValue, Parser
 
 _CA = "/etc/lossless-mysql-ha/tls/ca.pem"
@@ -440,6 +440,7 @@ def validation_errors(role: str, variables: Mapping[str, Any], templar: Any) -> 
     """Return an error message for each invalid value of a collection variable or a role variable.
 
     Another role's variable is skipped if it is a template, which may need values that only that role defines.
+    A weak secret is valid, and gets a warning.
     """
     names = sorted(path.name for path in _ROLES.iterdir() if (path / "meta").is_dir())
     in_use = [each for each in names if each == role or any(name.startswith(f"{each}_") for name in variables)]
@@ -450,7 +451,8 @@ def validation_errors(role: str, variables: Mapping[str, Any], templar: Any) -> 
         if name not in variables or (name in others and templar.is_template(variables[name])):
             continue
         try:
-            task_value(name, variables, templar, optional=True)
+            for warning in weak_secrets.find_warnings(name, task_value(name, variables, templar, optional=True)):
+                Display().warning(warning)
         except AnsibleLookupError as error:
             # A role variable that defaults to an invalid collection variable was already reported with it.
             if not any(message in str(error) for message in found):

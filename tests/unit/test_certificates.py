@@ -79,6 +79,14 @@ def test_only_issued_certificates_of_current_hosts_are_renewed(ca):
     assert {key for each in answers for key in each} == {"error"}
 
 
+def test_a_managers_certificate_is_renewed_only_while_it_is_listed(ca):
+    issue(ca, "ha1@lossless-mysql-ha")
+    (ca / "managers").mkdir()
+    for hosts, key in ((["ha1"], "certificate"), (["ha2"], "error")):
+        (ca / "managers/a%2Fb.json").write_text(json.dumps({"hosts": hosts, "days": 397}))
+        assert key in ask(ca, "ha1@lossless-mysql-ha")
+
+
 def test_rollover_waits_for_every_cluster_and_keeps_both_trusted(ca):
     def step(name):
         return rollover.advance(ca, name, "/CN=CA", 10)

@@ -61,7 +61,7 @@
     quiet: true
 
 - name: Preflight | Load the variables of the operating system family
-  ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
+  ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
 - name: Preflight | Check that the package source has the MySQL programs
   ansible.builtin.assert:

@@ -20,7 +20,7 @@
     ['os_family', 'distribution_version', 'apparmor'] | difference(ansible_facts.keys()) | length > 0
 
 - name: Prepare | Load the variables of the operating system family
-  ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
+  ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
 - name: Prepare | Install and download
   vars:

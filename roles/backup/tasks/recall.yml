@@ -29,7 +29,7 @@
         ['os_family', 'distribution_version'] | difference(ansible_facts.keys()) | length > 0
 
     - name: Recall | Load the variables of the operating system family
-      ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
+      ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
     - name: Recall | Download what the restore needs
       ansible.builtin.include_tasks: offsite_download.yml

@@ -6,7 +6,7 @@
     gather_subset: [min, distribution]
 
 - name: Upgrade | Load the variables of the operating system family
-  ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
+  ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
 - name: Upgrade | Look for the backup services
   ansible.builtin.stat:

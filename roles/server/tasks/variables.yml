@@ -20,4 +20,4 @@
     quiet: true
 
 - name: Load the variables of the operating system family
-  ansible.builtin.include_vars: "{{ ansible_facts.os_family }}.yml"
+  ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename }}.yml"

@@ -6,7 +6,7 @@
   when: ansible_facts.os_family is not defined
 
 - name: Preflight | Load the variables of the operating system family
-  ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
+  ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
 - name: Preflight | Refuse invalid variables
   ansible.builtin.fail:
