@@ -28,7 +28,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from lab import config, installation
+from lab import conda_forge, config, installation
 
 ADMIN_PASSWORD = "admin'\\pass%s"
 REPLICATION_PASSWORD = "repl'\\canary%s"
@@ -106,7 +106,10 @@ UNSUPERVISED = OWN_FIRST + PREPARED + " unset MYSQLD_PARENT_PID; mysqld --defaul
 
 def of_installation() -> list[str]:
     """Return the ``docker run`` options that mount the user's own MySQL (LAB_MYSQLD) in a container."""
-    return [option for bind in installation.binds(config.load()) for option in ("-v", bind)]
+    lab = config.load()
+    # Docker would mount an empty directory, and the image's own MySQL would be tested instead.
+    conda_forge.ensure_mysql(lab.mysqld, lab.next_mysqld)
+    return [option for bind in installation.binds(lab) for option in ("-v", bind)]
 
 
 class Server:

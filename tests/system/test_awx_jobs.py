@@ -89,7 +89,8 @@ def test_live_primary_is_replaced_while_its_disk_hangs_and_the_replicas_are_full
         cluster.hosts.inject(old, "disk_hung")
         with pytest.raises(AssertionError, match=f"mysql_ha_replace_primary={old}"):
             tower.launch("failover")
-        assert tower.launch("failover", mysql_ha_replace_primary=old)["lossless_failover"]["zero_loss"] == "proven"
+        result = tower.launch("failover", mysql_ha_replace_primary=old)["lossless_failover"]
+        assert result["verdict"].endswith("zero loss proven")
     assert cluster.primary().name != old
 
 
