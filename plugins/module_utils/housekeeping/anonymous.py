@@ -54,6 +54,7 @@ class Progress:
 
     ``set_at``: when ``gtid_mode`` was last set; None if it was not ON. ``noticed_at``: see ``files_since``.
     ``pending``: files that still need a stand-in. ``earlier``: files that the first search found on a serving primary.
+    ``unread``: files that may have been written without GTIDs, and are gone or damaged.
     """
 
     server_uuid: str = ""
@@ -63,6 +64,7 @@ class Progress:
     noticed_at: float = 0.0
     pending: Sequence[str] = ()
     earlier: Sequence[str] = ()
+    unread: Sequence[str] = ()
 
 
 def changes_data_anonymously(events: Iterable[Row]) -> bool:
@@ -97,12 +99,19 @@ def mark(session: Session, log: Log, directory: str = DIRECTORY) -> list[str]:
         if not server["base"] or schema.query_if_exists(session, _IS_REPLACED, within=WITHIN):
             return []
         progress = _search(session, server, known, directory)
+        # A mere doubt costs a replica a clone. On the primary it would stop all replication, so it waits.
+        if progress.unread and server["read_only"] and not _is_registered_primary(session):
+            progress = dataclasses.replace(progress, pending=[*progress.pending, *progress.unread], unread=[])
         if progress.pending and _add_stand_ins(session, server, progress, directory, log):
             progress = dataclasses.replace(progress, pending=[])
         if progress != known:
             with contextlib.suppress(OSError):
                 durable_file.replace(path, json.dumps(dataclasses.asdict(progress))).close()
-    return [*progress.pending, *progress.earlier]
+    return [*progress.pending, *progress.earlier, *progress.unread]
+
+
+def _is_registered_primary(session: Session) -> bool:
+    return bool(schema.query_if_exists(session, schema.SELECT_OWN_TERM, within=WITHIN))
 
 
 def _read_time(session: Session, query: str) -> float:
@@ -132,18 +141,23 @@ def _search(session: Session, server: Row, known: Progress, directory: str) -> P
     suspect = {os.path.realpath(path) for path, at in unchecked.items() if at > since}
     if mixed and known.file:
         suspect.update(os.path.realpath(path_of(n)) for n in range(known.file + 1, numbers[-1] + 1))
-    # What may have been written without GTIDs, and cannot be read any more, counts as written.
-    found = sorted(suspect.difference(listed))
+    found, unread = [], suspect.difference(listed).union(known.unread)
     first = known.file if known.file <= numbers[-1] else 0
     for path, number in listed.items():
         whole = path in suspect or (set_at is None and number == numbers[-1]) or (known.set_at, number) == (None, first)
-        if number >= first and not (since and _is_older(path, since)) and _has_anonymous(session, path, whole=whole):
+        if number < first or (since and _is_older(path, since)):
+            continue
+        verdict = _has_anonymous(session, path, whole=whole)
+        if verdict:
             found.append(path)
+        elif verdict is None:
+            unread.add(path)
     earlier = [path for path in known.earlier if path in listed]
     if not known.file and not server["read_only"] and server["mode"] == "ON":
         # The replicas may have been cloned from it since, and a stand-in would keep them from reconnecting.
         found, earlier = [], found
-    return dataclasses.replace(now, file=numbers[-1], pending=sorted({*known.pending, *found}), earlier=earlier)
+    pending = sorted({*known.pending, *found})
+    return dataclasses.replace(now, file=numbers[-1], pending=pending, earlier=earlier, unread=sorted(unread))
 
 
 def _is_older(path: str, moment: float) -> bool:
@@ -153,7 +167,8 @@ def _is_older(path: str, moment: float) -> bool:
         return True
 
 
-def _has_anonymous(session: Session, path: str, *, whole: bool) -> bool:
+def _has_anonymous(session: Session, path: str, *, whole: bool) -> Optional[bool]:
+    """Return None for a suspect file that cannot be read."""
     name = os.path.basename(path)
     try:
         # A damaged end fails the whole statement, so the first transaction is read alone.
@@ -164,7 +179,7 @@ def _has_anonymous(session: Session, path: str, *, whole: bool) -> bool:
     except StatementFailed as error:
         if error.errno != ER.ERROR_WHEN_EXECUTING_COMMAND:
             raise
-        return whole
+        return None if whole else False
 
 
 def _add_stand_ins(session: Session, server: Row, progress: Progress, directory: str, log: Log) -> bool:
@@ -190,9 +205,10 @@ def _save_copy(path: str, copy: str) -> str:
     try:
         # MySQL deletes a master key at its rotation, so the copy gets the archive key if this host can decrypt it.
         key = None if log_file.lacks_key(path) else log_file.key_for_copy(path)
-        with log_file.reading(path) if key else open(path, "rb") as source:
-            with open(f"{copy}.new", "wb") as file, log_file.writing(file, key) as target:
-                shutil.copyfileobj(source, target)
+        with contextlib.ExitStack() as stack:
+            source = stack.enter_context(log_file.reading(path)) if key else stack.enter_context(open(path, "rb"))
+            file = stack.enter_context(open(f"{copy}.new", "wb"))
+            shutil.copyfileobj(source, stack.enter_context(log_file.writing(file, key)))
         os.rename(f"{copy}.new", copy)
         durable_file.sync_directory(os.path.dirname(copy))
     except (HaError, OSError) as error:

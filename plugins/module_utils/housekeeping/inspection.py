@@ -68,7 +68,7 @@ def _inspect_server(found: list[Finding]) -> dict[str, str]:
     with contextlib.suppress(ConnectFailed), contextlib.closing(settings.connect_as_root()) as session:
         if files := anonymous.mark(session, stdout_log("inspection")):
             text = (
-                f"it has transactions without a GTID in {listed(files)}, which the other servers may lack. Run the"
+                f"{listed(files)} may hold transactions without a GTID that the other servers lack. Run the"
                 " playbook lossless.mysql_ha.consistency"
             )
             found.append(("transactions_without_gtid", text))

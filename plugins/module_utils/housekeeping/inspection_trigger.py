@@ -18,7 +18,7 @@ NOT_CHECKED = "settings_not_checked"
 MODE_SET_AT = """(SELECT CONCAT(UNIX_TIMESTAMP(SET_TIME)) FROM performance_schema.variables_info
     WHERE VARIABLE_NAME = 'gtid_mode' AND VARIABLE_SOURCE = 'DYNAMIC')"""
 _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
-_POLL_EVERY, _AFTER_FINDING, _AT_LEAST_EVERY = 5.0, 30.0, 300.0
+_POLL_EVERY, _AFTER_FINDING, _AT_LEAST_EVERY = 10.0, 30.0, 600.0
 _SIGNS = f"""SELECT @@GLOBAL.gtid_mode AS mode, {MODE_SET_AT} AS set_at,
     (SELECT SUM(CRC32(CONCAT(VARIABLE_NAME, VARIABLE_VALUE))) FROM performance_schema.persisted_variables) AS kept"""
 

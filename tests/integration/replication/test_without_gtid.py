@@ -92,8 +92,13 @@ def test_replicas_are_rebuilt_from_a_primary_that_has_one(fresh, mark):
     s1 = cluster.servers[0]
     cluster.converge(primary="s1")
     assert not mark(s1)
+    for replica in cluster.servers[1:]:
+        replica.catches_up(s1)
     s1.kill()
     s1.start()
+    without_gtid(s1)
+    purge(s1)
+    assert not mark(s1), "a mere doubt must not stop replication"
     without_gtid(s1, "CREATE DATABASE kept")
     found = mark(s1)
     assert unreplicated.by_member(observe(cluster)) == {"s2": found, "s3": found}

@@ -95,13 +95,13 @@ def test_removing_a_persisted_variable_keeps_the_others(tmp_path):
     assert persisted.read(str(tmp_path)) == {"b": "2"}
 
 
-def test_idle_server_is_inspected_only_after_a_change_or_five_minutes(tmp_path):
+def test_idle_server_is_inspected_only_after_a_change_or_ten_minutes(tmp_path):
     runs, now = [], 0
     session = types.SimpleNamespace(one=lambda *_query, **_limits: {"mode": "ON"})
     trigger = InspectionTrigger(lambda: runs.append(now) or {"paths": [str(tmp_path / "my.cnf")]})
-    for now in range(0, 500, 10):
+    for now in range(0, 800, 10):
         if now == 100:
             (tmp_path / "my.cnf").touch()
         trigger.poll(session, now)
         trigger.thread.join()
-    assert runs == [0, 10, 100, 400]
+    assert runs == [0, 10, 100, 700]
