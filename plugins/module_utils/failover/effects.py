@@ -18,12 +18,13 @@ from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
 from ..replication import facts, receivers, repoint, semi_sync
-from ..server import applier, client_sessions, event_states, read_only_deadlock, schema, xa
+from ..server import applier, client_sessions, dump_threads, event_states, read_only_deadlock, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
 from ..server.disk_full import binlog_waits_for_space
+from ..server.dump_threads import DumpThread
 from ..server.executed import read_executed, wait_executed
 from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel
@@ -123,8 +124,7 @@ class LiveEffects:
         asked = [m.name for m in self._members.members] if names is None else list(names)
         poll = functools.partial(self._members.observe, within=self._deadline)
         if asked == [self._stalled]:
-            if self._stalled in self._polls:
-                concurrent.futures.wait([self._polls[self._stalled]], timeout=self._deadline)
+            self._await_background_poll(self._stalled)
             return poll(asked)
         doubtful = {name: self._poll_in_background(name) for name in asked if name in self._silent}
         if not doubtful:
@@ -138,6 +138,10 @@ class LiveEffects:
             answers[name] = future.result().answers[name] if future.done() else late
         members = tuple(m for m in self._members.members if m.name in answers)
         return dataclasses.replace(seen, members=members, answers=answers)
+
+    def _await_background_poll(self, name: str) -> None:
+        if name in self._polls:
+            concurrent.futures.wait([self._polls[name]], timeout=self._deadline)
 
     def _poll_in_background(self, name: str) -> concurrent.futures.Future[Observation]:
         """Poll a member that may not answer. While the last poll still has its connection, there is no result."""
@@ -654,6 +658,11 @@ class LiveEffects:
     def write_term(self, name: str, row: TermRow, wait: float) -> None:
         """Write the membership record, the new primary's first transaction. On return, k semi-sync replicas have it."""
         schema.write_term(self._session(name), row, within=wait)
+
+    def dump_threads(self, name: str) -> Sequence[DumpThread]:
+        """Return the sessions that read this server's binlog."""
+        self._await_background_poll(name)
+        return dump_threads.read(self._session(name), within=self._deadline)
 
     def write_heartbeat(self, name: str, term: int) -> None:
         """Commit the primary's heartbeat row. On return, k semi-sync replicas are known to replicate from it."""

@@ -9,11 +9,12 @@ primary's first transaction. ``election.elect_new_primary`` chooses the new prim
 from __future__ import annotations
 
 import dataclasses
-from typing import Sequence
+from typing import Optional, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Refusal
+from ..server import dump_threads
 from ..server.state import OFF, Member, Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
@@ -258,10 +259,24 @@ def _semi_sync_state(run: Run, start: Start, elected: ServerState, held: Sequenc
     if report.reasons == unobserved and run.carried:
         report = run.carried.if_applicable(start, elected) or report
     if report.reasons == unobserved and start.cut:
-        primary = run.effects.observe([start.old_primary]).by_uuid(start.old_primary_uuid)
+        primary = _query_primary(run, start)
         queried = evaluate_primary(start.term, elected, primary) if primary else report
-        report = queried if queried.holds else report
+        report = queried if queried.holds or "semi_sync_unregistered_acknowledger" in queried.reasons else report
     return report
+
+
+def _query_primary(run: Run, start: Start) -> Optional[ServerState]:
+    """Read the old primary's state, with its acknowledgers identified as in a heartbeat; None if it does not answer."""
+    try:
+        # First, so that the GTID set includes what a session has acknowledged that is gone by now.
+        found = dump_threads.classify(start.term, run.effects.dump_threads(start.old_primary))
+    except HaError:
+        return None
+    primary = run.effects.observe([start.old_primary]).by_uuid(start.old_primary_uuid)
+    if primary is None:
+        return None
+    semi_sync = dataclasses.replace(primary.semi_sync, clients=found.correct(primary.semi_sync.clients))
+    return dataclasses.replace(primary, semi_sync=semi_sync)
 
 
 # --- promote --------------------------------------------------------------------------------------------------------

@@ -12,7 +12,7 @@ import collections
 import dataclasses
 import threading
 import time
-from typing import Any, Callable, Mapping, Optional
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..gtid import GtidSet
@@ -20,9 +20,11 @@ from ..mysql_errors import ER
 from ..server import schema
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.executed import read_executed
+from ..server.locks import CATCH_UP_PREFIX, CAUGHT_UP
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import REFUSED
-from .lease import Beat, LocalStatus
+from .foreign_ack import AcknowledgerGuard
+from .lease import Beat, LocalStatus, doubt
 
 Clock = Callable[[], float]
 Open = Callable[[], Session]
@@ -49,8 +51,10 @@ global read lock would outlive its connection, and one more every half minute wo
 """
 
 OBSERVER_SETTINGS = {**SETTINGS, "long_query_time": 10}
-"""Keeps a replica's waits for its promotion out of the slow query log."""
+"""Keeps the observer's waits out of the slow query log."""
 
+_RESTS = 5
+"""The waits of a settled primary between two full polls."""
 _WARM_EVERY = 5.0
 _LAST_GTID_NUMBER = 2**63 - 2
 _TIMED_COMMITS = 20
@@ -191,9 +195,11 @@ class Worker(threading.Thread, abc.ABC):
 
 
 class Observer(Worker):
-    """Polls the local server once per tick, or every ``replica_interval`` if it is a read-only replica.
+    """Polls the local server once per tick, or every ``interval`` if it is a read-only replica or a settled primary.
 
     A replica holds nothing that it would have to release. Between its polls, the server reports its promotion at once.
+    A primary is settled while its heartbeats are on time and no switchover is announced to one of the ``candidates``,
+    which are UUIDs. It spends the time between its polls in ``rest``.
 
     ``on_role`` learns whether it is writable: before clients are let in, and after they are shut out.
     """
@@ -205,14 +211,17 @@ class Observer(Worker):
         clock: Clock,
         *,
         tick: float,
-        replica_interval: float,
+        interval: float,
+        late_after: float,
         deadline: float,
         on_role: Callable[[Session, bool], None] = lambda _session, _writable: None,
+        candidates: Callable[[], Sequence[str]] = tuple,
     ) -> None:
         super().__init__("observer", open_session, clock)
         self.local_state = local_state
         self._on_role = on_role
-        self._tick, self._replica_interval = tick, replica_interval
+        self._candidates, self._late_after = candidates, late_after
+        self._tick, self._interval = tick, interval
         self._last: Optional[tuple[Session, LocalStatus]] = None
         self._next_own_gtid = ""
         self._deadline = deadline
@@ -239,6 +248,8 @@ class Observer(Worker):
                 self._on_role(session, False)
             if seen.super_read_only and seen.primary_uuid not in ("", seen.server_uuid):
                 return self._await_promotion(session, seen)
+            if seen.writable:
+                self._rest(session, seen)
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
                 self.local_state.put_gone(error.message)
@@ -262,6 +273,16 @@ class Observer(Worker):
         self._last = session, seen
         return seen
 
+    def _rest(self, session: Session, seen: LocalStatus) -> None:
+        """Return after one interval, or as soon as the primary is not settled."""
+        seconds = self._interval / _RESTS
+        for _turn in range(_RESTS if seconds > self._tick else 0):
+            beat, asked_at = self.local_state.read()[1], self._clock()
+            on_time = beat and beat.term == seen.term and asked_at - beat.sent_at <= self._late_after
+            if not (on_time and rest(session, seconds, self._candidates(), within=self._deadline)):
+                return
+            self.local_state.put_seen(dataclasses.replace(seen, asked_at=asked_at))
+
     def _await_promotion(self, session: Session, seen: LocalStatus) -> bool:
         """Wait until the server commits a transaction of its own, as a promotion does. Return whether it has."""
         if not self._next_own_gtid:
@@ -270,11 +291,22 @@ class Observer(Worker):
             _origin, (first, _last) = next(iter(own - read_executed(session, within=self._deadline)))
             self._next_own_gtid = f"{seen.server_uuid}:{first}"
             return False
-        values, within = (self._next_own_gtid, self._replica_interval), self._replica_interval + self._deadline
+        values, within = (self._next_own_gtid, self._interval), self._interval + self._deadline
         if session.one("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %s) AS timed_out", values, within=within)["timed_out"]:
             return False
         self._next_own_gtid = ""
         return True
+
+
+def rest(session: Session, seconds: float, candidates: Sequence[str], *, within: float) -> bool:
+    """Wait inside the server, unless a switchover is announced. Return whether it waited, and is writable afterwards.
+
+    A crash or the start of a shutdown ends that wait at once, which a pause between two polls would not notice.
+    """
+    signals = [CATCH_UP_PREFIX + each for each in (CAUGHT_UP, *candidates)]
+    reasons = [*["IS_USED_LOCK(%s)"] * len(signals), "NULLIF(SLEEP(%s), 0)", "@@read_only | @@offline_mode"]
+    query = f"SELECT COALESCE({', '.join(reasons)}) AS unsettled"
+    return not session.one(query, (*signals, seconds), within=seconds + within)["unsettled"]
 
 
 def _role_digest(seen: LocalStatus) -> int:
@@ -320,10 +352,18 @@ class HeartbeatWriter(Worker):
     """Commits the heartbeat row on request. Each heartbeat is due one interval after the previous one was sent."""
 
     def __init__(
-        self, local_state: LocalState, open_session: Open, clock: Clock, *, interval: float, deadline: float
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        clock: Clock,
+        guard: AcknowledgerGuard,
+        *,
+        interval: float,
+        deadline: float,
     ) -> None:
         super().__init__("heartbeat", open_session, clock)
         self.local_state = local_state
+        self._guard = guard
         self._interval = interval
         self._deadline = deadline
 
@@ -335,7 +375,6 @@ class HeartbeatWriter(Worker):
                 continue
             started = self._clock()
             if self.beat(term):
-                # The idle connection was dead: retry once immediately with a new one.
                 self.beat(term)
             self.local_state.wait_for_change(term, started + self._interval - self._clock())
 
@@ -348,24 +387,28 @@ class HeartbeatWriter(Worker):
             self._session = None
 
     def beat(self, term: int) -> bool:
-        """Commit one heartbeat and record that it returned. Return whether the connection was lost."""
+        """Commit one heartbeat and record that it returned.
+
+        :returns: whether to repeat it at once, because the idle connection was dead or it is the first one in doubt.
+        """
+        seen, previous, _gone, _trouble = self.local_state.read()
+        revision = seen.revision if seen else 0
         try:
             session = self.session()
             sent_at = self._clock()
-            schema.write_keeper_heartbeat(session, term, within=self._deadline)
+            by_members = self._guard.commit_heartbeat(session, term, revision, within=self._deadline)
             self.local_state.put_commit_time(self._clock() - sent_at)
             row = session.one(_OWN_BEAT, within=self._deadline)
         except HaError as error:
             self.local_state.put_error("heartbeat", error.message)
             return error.code == "connection_lost"
-        self.local_state.put_beat(
-            Beat(
-                sent_at=sent_at,
-                server_uuid=str(row["server_uuid"]),
-                term=int(row["term"]),
-                sequence=int(row["sequence"]),
-                source_active=bool(row["source_active"]),
-                wait_count=int(row["wait_count"]),
-            )
+        beat = Beat(
+            sent_at=sent_at,
+            server_uuid=str(row["server_uuid"]),
+            term=int(row["term"]),
+            sequence=int(row["sequence"]),
+            source_active=bool(row["source_active"]),
+            wait_count=int(row["wait_count"]),
         )
-        return False
+        self.local_state.put_beat(beat if by_members else doubt(beat, previous))
+        return not by_members and not (previous and previous.doubted)

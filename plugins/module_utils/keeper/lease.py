@@ -4,8 +4,9 @@
 The lease means that k semi-sync replicas were replicating from this server a short time ago. There are two kinds of
 evidence:
 
-* an acknowledged commit: the primary's heartbeat returned, so they were replicating at the time *before it was sent*;
-* while that commit is late, the answers of the replicas themselves (``lease_quorum``). A large transaction or a global
+* an acknowledged commit: the primary's heartbeat returned, so they were replicating at the time *before it was sent*.
+  It does not count if an unregistered session may have acknowledged it (``foreign_ack``);
+* without such a commit, the answers of the replicas themselves (``lease_quorum``). A large transaction or a global
   read lock delays every commit, and is no reason to disconnect clients.
 
 A failover must first stop the receivers of n-k+1 of them, after which neither kind of evidence is possible. The VIP is
@@ -158,6 +159,7 @@ class Beat:
     """A heartbeat whose commit returned. ``sent_at``: the local clock before the statement was sent.
 
     ``source_active`` and ``wait_count`` are from the row itself, and show how many acknowledgements its commit awaited.
+    ``doubted``: one of them may be foreign. ``undoubted_at`` is then the ``sent_at`` of the last heartbeat that counts.
     """
 
     sent_at: float
@@ -166,10 +168,24 @@ class Beat:
     sequence: int = 0
     source_active: bool = True
     wait_count: int = 1
+    doubted: bool = False
+    undoubted_at: float = -math.inf
+
+    @property
+    def evidence_at(self) -> float:
+        return self.undoubted_at if self.doubted else self.sent_at
 
     def proves(self, k: int) -> bool:
         """Return whether this commit proves that k semi-sync replicas are replicating."""
         return k == 0 or (self.source_active and self.wait_count >= k)
+
+
+def doubt(beat: Beat, previous: Optional[Beat]) -> Beat:
+    """Return a heartbeat that a foreign session may have acknowledged. It neither renews nor shortens the lease."""
+    fields = ("server_uuid", "term", "source_active", "wait_count")
+    if previous is None or any(getattr(previous, name) != getattr(beat, name) for name in fields):
+        return dataclasses.replace(beat, doubted=True)
+    return dataclasses.replace(beat, doubted=True, undoubted_at=previous.evidence_at)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -243,7 +259,7 @@ def evidence(facts: Facts, timing: Timing) -> Optional[float]:
     seen, beat, confirmation = facts.seen, facts.beat, facts.confirmation
     if seen is None or beat is None or (beat.server_uuid, beat.term) != (seen.server_uuid, seen.term):
         return None
-    moments = [beat.sent_at]
+    moments = [beat.evidence_at]
     if confirmation is not None and (confirmation.server_uuid, confirmation.revision) == (
         seen.server_uuid,
         seen.revision,
@@ -272,6 +288,11 @@ def claim(facts: Facts, timing: Timing) -> Claim:
             f"commits return without {seen.k} acknowledgement(s): semi-sync is"
             f" {'on' if beat.source_active else 'off'} and waits for {beat.wait_count}",
         )
+    if beat.doubted:
+        text = "an unregistered session may have acknowledged the last heartbeat"
+        if at is None:
+            return Claim(CANDIDATE, "lease_expired", f"{text}, and too few semi-sync replicas confirm their connection")
+        return Claim(ENTITLED, "lease_vouched", f"primary of term {seen.term}; {text}, but enough members replicate")
     if at is None:
         return Claim(
             CANDIDATE,
@@ -324,12 +345,12 @@ def heartbeat_term(facts: Facts, timing: Timing) -> Optional[int]:
 
 
 def should_poll_replicas(facts: Facts, timing: Timing) -> bool:
-    """Return whether to poll the replicas: this server had a lease in this term but its heartbeat is late."""
+    """Return whether to poll the replicas: this server has a heartbeat of this term, but a late or doubted one."""
     seen, beat = facts.seen, facts.beat
     if _candidate(facts, timing).standing != CANDIDATE or seen is None or beat is None:
         return False
     ours = (beat.server_uuid, beat.term) == (seen.server_uuid, seen.term)
-    return ours and facts.now - beat.sent_at > timing.ask_after
+    return ours and (beat.doubted or facts.now - beat.sent_at > timing.ask_after)
 
 
 def stable_until(facts: Facts, timing: Timing) -> float:

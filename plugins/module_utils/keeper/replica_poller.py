@@ -18,6 +18,7 @@ from ..errors import HaError
 from ..server import out_of_band_heartbeat, schema, witness
 from ..server.session import Session, get_dialect
 from ..server.state import OFF, Member, OutOfBandHeartbeat, TermRow
+from .foreign_ack import AcknowledgerGuard
 from .heartbeat import Clock, Open, SharedState, Worker
 from .lease_quorum import Answer, Confirmation, LocalSemiSync, Membership, confirmation, track_relay_growth
 
@@ -155,11 +156,17 @@ class LocalReader(Worker):
     """Reads the local membership record and semi-sync state, and keeps one thread for each semi-sync replica."""
 
     def __init__(
-        self, quorum: QuorumState, open_session: Open, connect: Callable[[Member], Session], clock: Clock
+        self,
+        quorum: QuorumState,
+        open_session: Open,
+        connect: Callable[[Member], Session],
+        clock: Clock,
+        guard: Optional[AcknowledgerGuard] = None,
     ) -> None:
         super().__init__("witnesses", open_session, clock)
         self.quorum = quorum
         self._connect = connect
+        self._guard = guard or AcknowledgerGuard(clock, lambda _line: None)
         self._pollers: dict[Member, ReplicaPoller] = {}
 
     def run(self) -> None:
@@ -178,7 +185,7 @@ class LocalReader(Worker):
             if row is None:
                 row = read_row(session, self.quorum)
             if asked and row is not None:
-                self.quorum.put_own(read_own(session, row.term, self._clock))
+                self.quorum.put_own(read_own(session, row, self._guard, self._clock))
         except HaError:
             if self._session is not None and not self._session.usable:
                 self._session = None
@@ -211,12 +218,15 @@ def _in_lower_case(row: TermRow) -> TermRow:
     return dataclasses.replace(row, primary_uuid=row.primary_uuid.lower(), members=members)
 
 
-def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> LocalSemiSync:
+def read_own(
+    session: Session, term: TermRow, guard: AcknowledgerGuard, clock: Clock, *, within: float = 1.0
+) -> LocalSemiSync:
     """Return the local server's semi-sync state, and the replicas that it is sending an event to."""
     asked_at = clock()
-    heartbeat = out_of_band_heartbeat.read_current(session, term, within=within)
+    heartbeat = out_of_band_heartbeat.read_current(session, term.term, within=within)
+    clients = guard.out_of_band_clients(session, heartbeat.clients, term, within=within)
     sending = frozenset(str(row["replica"]) for row in session.query(SENDING, within=within))
-    return LocalSemiSync(asked_at, heartbeat, sending)
+    return LocalSemiSync(asked_at, dataclasses.replace(heartbeat, clients=clients), sending)
 
 
 class ReplicaPoller(threading.Thread):

@@ -45,6 +45,7 @@ from . import (
 from .address import Vip
 from .client_path import ConnectTest
 from .disk_writer import DiskWriter
+from .foreign_ack import AcknowledgerGuard
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
 from .lost_ack import LostAcknowledgement
@@ -218,8 +219,12 @@ def run(settings: config.Config) -> None:
     quorum = replica_poller.QuorumState(alarm.ring, settings.timing.heartbeat_interval)
     checkpoints = _checkpoint_writer(settings, local_state)
     housekeeping = _housekeeping(settings, local_state)
+    guard = AcknowledgerGuard(clock, functools.partial(log, ERROR))
     routing = _routing(
-        settings, local_state, lambda: [*checkpoints.problems, *_status_problems(settings, status_file)], housekeeping
+        settings,
+        local_state,
+        lambda: [*guard.problems, *checkpoints.problems, *_status_problems(settings, status_file)],
+        housekeeping,
     )
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
@@ -233,7 +238,9 @@ def run(settings: config.Config) -> None:
         _opener(settings, settings.statement_deadline, heartbeat.OBSERVER_SETTINGS),
         clock,
         tick=timing.tick,
-        replica_interval=min(timing.heartbeat_interval, loop.LONGEST_REST),
+        interval=min(timing.heartbeat_interval, loop.LONGEST_REST),
+        late_after=timing.ask_after,
+        candidates=lambda: [each.server_uuid for each in quorum.members()],
         on_role=housekeeping.set_compression,
         deadline=settings.statement_deadline,
     )
@@ -241,6 +248,7 @@ def run(settings: config.Config) -> None:
         local_state,
         _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
         clock,
+        guard,
         interval=timing.heartbeat_interval,
         deadline=settings.heartbeat_deadline,
     )
@@ -248,7 +256,7 @@ def run(settings: config.Config) -> None:
     beater.start()
     checkpoints.start()
     housekeeping.start()
-    _start_polling_peers(settings, quorum, local_state)
+    _start_polling_peers(settings, quorum, local_state, guard)
     if fencing_state is not None:
         _start_fencing(settings, fencing_state)
     for worker in (routing.hook, routing.replica, routing.self_check):
@@ -400,11 +408,14 @@ def _connect_to_peer(settings: config.Config, member: Member) -> Session:
 
 
 def _start_polling_peers(
-    settings: config.Config, quorum: replica_poller.QuorumState, local_state: heartbeat.LocalState
+    settings: config.Config,
+    quorum: replica_poller.QuorumState,
+    local_state: heartbeat.LocalState,
+    guard: AcknowledgerGuard,
 ) -> None:
     connect = functools.partial(_connect_to_peer, settings)
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
-    replica_poller.LocalReader(quorum, opener, connect, clock).start()
+    replica_poller.LocalReader(quorum, opener, connect, clock, guard).start()
     MissedFailover(local_state, opener, connect, clock, functools.partial(log, WARNING)).start()
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
     limits = flow_control.Settings(settings.max_failover_lag, settings.timing, os.path.dirname(settings.status_file))

@@ -14,6 +14,7 @@ import json
 from typing import Any, Mapping, Optional, Sequence
 
 from ..mysql_errors import ER
+from .dump_threads import COUNT_REPEATED, FOREIGN
 from .session import Row, Session, Statement, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 
@@ -99,16 +100,22 @@ def adapt_to_dialect(session: Session, statement: str, *, within: float) -> str:
 
 
 # One statement reads the semi-sync state and commits it, so the row cannot report a state older than its commit.
-WRITE_HEARTBEAT = f"""INSERT INTO {SCHEMA}.heartbeat
+_WRITE_HEARTBEAT = f"""INSERT INTO {SCHEMA}.heartbeat
     (server_uuid, term, sequence, written_at, source_active, no_tx, wait_count, wait_point, timeout_ms, clients,
         wait_no_replica)
     {SEMI_SYNC_NOW}
-    ON DUPLICATE KEY UPDATE term = VALUES(term), sequence = sequence + 1, written_at = VALUES(written_at),
+    ON DUPLICATE KEY UPDATE clients = {{clients}},
+        term = VALUES(term), sequence = sequence + 1, written_at = VALUES(written_at),
         source_active = VALUES(source_active), no_tx = VALUES(no_tx), wait_count = VALUES(wait_count),
-        wait_point = VALUES(wait_point), timeout_ms = VALUES(timeout_ms), clients = VALUES(clients),
-        wait_no_replica = VALUES(wait_no_replica)"""
+        wait_point = VALUES(wait_point), timeout_ms = VALUES(timeout_ms), wait_no_replica = VALUES(wait_no_replica)"""
 
-_WRITE_HEARTBEAT_WITH_PURGED = WRITE_HEARTBEAT + ", purged = @@GLOBAL.gtid_purged"
+_COUNTED = "CAST(VALUES(clients) AS SIGNED)"
+WRITE_HEARTBEAT = _WRITE_HEARTBEAT.format(
+    clients=f"IF(term = VALUES(term) AND clients >= {FOREIGN}, clients, GREATEST({_COUNTED} - ({COUNT_REPEATED}), 0))"
+)
+"""For every writer but the keeper, whose mark of a foreign acknowledger it leaves in place."""
+
+WRITE_KEEPER_HEARTBEAT = _WRITE_HEARTBEAT.format(clients=f"%s + GREATEST({_COUNTED} - %s, 0)")
 """The row exists since the first membership record of the term."""
 
 INSERT_TERM = f"""INSERT INTO {SCHEMA}.term
@@ -228,14 +235,18 @@ def write_heartbeat(session: Session, term: int, *, within: float) -> None:
     session.execute(adapt_to_dialect(session, WRITE_HEARTBEAT, within=within), (term,), within=within)
 
 
-def write_keeper_heartbeat(session: Session, term: int, *, within: float) -> None:
-    """Commit the heartbeat row with ``gtid_purged``, or without it until the table is upgraded."""
+def write_keeper_heartbeat(session: Session, term: int, clients: int = 0, threads: int = 0, *, within: float) -> None:
+    """Commit the heartbeat row with ``gtid_purged``, or without it until the table is upgraded.
+
+    :param clients: replaces the ``threads`` that the keeper has identified in MySQL's count of semi-sync replicas.
+    """
+    statement, values = adapt_to_dialect(session, WRITE_KEEPER_HEARTBEAT, within=within), (term, clients, threads)
     try:
-        session.execute(adapt_to_dialect(session, _WRITE_HEARTBEAT_WITH_PURGED, within=within), (term,), within=within)
+        session.execute(f"{statement}, purged = @@GLOBAL.gtid_purged", values, within=within)
     except StatementFailed as error:
         if error.errno != ER.BAD_FIELD:
             raise
-        write_heartbeat(session, term, within=within)
+        session.execute(statement, values, within=within)
 
 
 _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids, archive, detail)

@@ -10,7 +10,8 @@ what would make it provable.
     frozen      at least n - k + 1 of those replicas have a stopped receiver (revocation and containment: durability.py)
     kept        n - k + 1 of them were observed to have forgotten nothing (forgotten.py), none has unsafe settings, and
                 the elected server has no filters
-    testified   the primary's last reported semi-sync state shows that it still waited for k acknowledgements
+    testified   the primary's last reported semi-sync state shows that it still waited for k acknowledgements,
+                and that only registered replicas gave them
     contains    the elected server received everything that any of them received (the received sets are ordered),
                 and everything that a manager saw committed on the primary, or that this reported as purged
     applied     the elected server has applied everything that it received
@@ -269,7 +270,8 @@ def prove(
         add_missing("contains", "committed_transactions_missing", what, _ONLY_ON_PRIMARY_REMEDY)
     if not by_claim["testified"]:
         for reason in testimony.reasons or ("semi_sync_unobserved",):
-            add_missing("testified", reason, _SEMI_SYNC_MESSAGES.get(reason, reason))
+            remedy = _ONLY_ON_PRIMARY_REMEDY if reason == "semi_sync_unregistered_acknowledger" else ""
+            add_missing("testified", reason, _SEMI_SYNC_MESSAGES.get(reason, reason), remedy)
     if elected.server_uuid not in by_claim["applied"]:
         add_missing("applied", "not_applied", f"{elected.name} has not applied {elected.unapplied}")
     return Proof(
@@ -299,5 +301,6 @@ _SEMI_SYNC_MESSAGES = {
     "semi_sync_gives_up_without_replicas": "the primary would have stopped waiting with too few replicas connected",
     "semi_sync_lost_count": f"the primary's binlog number exceeded {MAX_BINLOG_NUMBER}, after which its MySQL version"
     " may stop waiting for acknowledgements",
-    "semi_sync_unregistered_acknowledger": "more servers acknowledged than are registered, so n is unknown",
+    "semi_sync_unregistered_acknowledger": "a client that is not a registered semi-sync replica was acknowledging"
+    " commits, so the replicas may lack some",
 }

@@ -601,6 +601,10 @@ class LiveEffects:
         self.cluster.beat(name)  # on a real server this is the same transaction
         self._boundary(f"wrote_term {name}")
 
+    def dump_threads(self, name: str) -> tuple[()]:
+        self._server(name)
+        return ()
+
     def write_heartbeat(self, name: str, term: int) -> None:
         self._boundary(f"write_heartbeat {name}")
         self._server(name)

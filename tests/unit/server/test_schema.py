@@ -96,10 +96,10 @@ def test_heartbeat_row_is_parsed() -> None:
 
 def test_heartbeat_reads_and_commits_semi_sync_state_in_one_statement() -> None:
     session = RecordingSession()
-    schema.write_keeper_heartbeat(session, 7, within=1.0)  # type: ignore[arg-type]
+    schema.write_keeper_heartbeat(session, 7, 2, 3, within=1.0)  # type: ignore[arg-type]
     ((sql, values, _within),) = session.statements
-    assert tuple(values) == (7,)
-    assert sql == schema.WRITE_HEARTBEAT + ", purged = @@GLOBAL.gtid_purged"
+    assert tuple(values) == (7, 2, 3)
+    assert sql == schema.WRITE_KEEPER_HEARTBEAT + ", purged = @@GLOBAL.gtid_purged"
     assert [*columns(sql), "purged"] == [field.name for field in dataclasses.fields(beat(term()))]
 
 

@@ -10,12 +10,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.memb
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     CONNECTING,
     DISK,
+    OFF,
     ON,
     WITNESS,
     Member,
 )
 
 from .deployment import Deployment
+from .foreign_client import ForeignClient
 from .mysqld import ACCOUNT_PREFIX, HUNG, RUNNING, Data, Server, gtid_set
 from .operator_runs import Operator
 from .scenario import PRIMARY, ROLES, Fault, is_valid
@@ -157,6 +159,20 @@ class Faults:
 
     def backlog(self, fault: Fault) -> End:
         return self._slow(fault, "apply_pace", PACE)
+
+    def stop_receiver(self, fault: Fault) -> End | None:
+        server = self._world.servers[fault.target]
+        channel = server.channel
+        if channel is None or server.is_witness:
+            return None
+        channel.receiver, channel.dump = OFF, None
+        return lambda: setattr(channel, "receiver", CONNECTING) if channel.receiver == OFF else None
+
+    def foreign_client(self, fault: Fault) -> End:
+        """Read the binlog with semi-sync. ``value``: the seconds after which the client reconnects, if it does."""
+        server = self._world.servers[fault.target]
+        server.foreign = ForeignClient(float(fault.value or "inf"))
+        return lambda: setattr(server, "foreign", None)
 
     # --- disks, and members that forget -------------------------------------------------------------------------------
     def reset_replica(self, fault: Fault) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     fence_plan,
+    foreign_ack_plan,
     lease,
     lease_quorum,
     lost_ack_plan,
@@ -15,6 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     replica,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import Restart
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import dump_threads
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     OFF,
     Heartbeat,
@@ -24,6 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from .checkpoints import Checkpoints
 from .mysqld import DOWN, RUNNING, Server, Transaction
+from .safety import Violation
 from .world import World
 
 TIMING = lease.Timing()
@@ -49,6 +52,7 @@ class Keeper:
         self._reports: dict[str, fence_plan.PeerReport] = {}
         self._open_since: float | None = None
         self._wake_up = lost_ack_plan.WakeUp()
+        self._sightings = foreign_ack_plan.Sightings()
         self._applied: Heartbeat | None = None
         self._missed_term, self._writable_in_boot = 0, -1
         self._sent_at = self._polled_at = self._looked_at = self._applied_at = 0.0
@@ -108,11 +112,24 @@ class Keeper:
         due = term is not None and server.serves and now - self._sent_at >= TIMING.heartbeat_interval
         self._collect_heartbeat()
         if due and not server.disk_full and not any(each.heartbeat for each in server.data.waiting):
-            row = world.heartbeat_row(server, term)
+            clients = self._scan().clients(suspect=self._sightings.expects_return(now))
+            row = dataclasses.replace(world.heartbeat_row(server, term), clients=clients)
             beat = lease.Beat(now, server.uuid, term, row.sequence, row.source_active, row.wait_count)
             self._pending, self._sent_at = (world.log(server, Transaction(heartbeat=row)), beat, server.boots), now
             world.replicate()
             self._collect_heartbeat()
+
+    def _scan(self) -> dump_threads.Acknowledgers:
+        """Identify the acknowledgers, and end a foreign one."""
+        server, now = self._server, self._world.scheduler.now
+        found = dump_threads.classify(server.data.term, server.dump_threads)
+        self._sightings = self._sightings.seen(found.foreign, now)
+        for each in found.foreign:
+            if each.host in self._world.servers:
+                raise Violation("member_ended", f"{each.host} acknowledges {server.name} without being registered")
+            self._note("ends a foreign acknowledger")
+            server.foreign.disconnect(now)
+        return found
 
     def _end_lost_acknowledgement(self) -> None:
         server, now = self._server, self._world.scheduler.now
@@ -138,6 +155,11 @@ class Keeper:
         if self._pending:
             transaction, beat, boots = self._pending
             if boots == self._server.boots and transaction not in self._server.data.waiting:
+                self._scan()
+                if self._sightings.affects(beat.sent_at):
+                    beat = lease.doubt(beat, self._beat)
+                else:
+                    self._sightings = dataclasses.replace(self._sightings, uncovered=False)
                 self._beat, self._pending, self._wake_up = beat, None, lost_ack_plan.WakeUp()
 
     def _peers(self, term: TermRow) -> Iterator[Server]:
@@ -149,7 +171,8 @@ class Keeper:
     def _poll_replicas(self, term: TermRow) -> None:
         """Ask the semi-sync replicas whether they are connected, and leave the out-of-band heartbeat with them."""
         clock, registered = self._world.scheduler, frozenset(m.server_uuid for m in term.acknowledgers)
-        row = self._world.heartbeat_row(self._server, term.term)
+        clients = self._scan().clients(suspect=self._sightings.uncovered)
+        row = dataclasses.replace(self._world.heartbeat_row(self._server, term.term), clients=clients)
         for peer in self._peers(term):
             channel, theirs = peer.channel, peer.data.term
             if peer.uuid in registered and theirs:

@@ -10,6 +10,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.relay_log_report import RelayLogReport
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import DumpThread
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     OFF,
     Heartbeat,
@@ -19,6 +20,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     TermRow,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import uuid_of
+
+from .foreign_client import ForeignClient
 
 RUNNING, HUNG, DOWN = "running", "hung", "down"
 ACCOUNT_PREFIX = "lossless_repl_"
@@ -204,6 +207,7 @@ class Server:
         self.read_only = self.super_read_only = True
         self.offline = self.source_enabled = self.replica_enabled = False
         self.wait_count, self.no_tx = 1, 0
+        self.foreign: ForeignClient | None = None
         self.dumps: dict[str, Dump] = {}
         self.acknowledgements: dict[int, int] = {}
         self.out_of_band: dict[str, OutOfBandHeartbeat] = {}
@@ -215,7 +219,12 @@ class Server:
 
     @property
     def clients(self) -> int:
-        return sum(dump.semi_sync for dump in self.dumps.values())
+        return sum(dump.semi_sync for dump in self.dumps.values()) + bool(self.foreign and self.foreign.connected)
+
+    @property
+    def dump_threads(self) -> list[DumpThread]:
+        own = [DumpThread(d.number, d.user, d.replica.name, d.replica.uuid, d.semi_sync) for d in self.dumps.values()]
+        return own + (self.foreign.threads if self.foreign else [])
 
     @property
     def wait_sessions(self) -> int:
@@ -255,7 +264,7 @@ class Server:
         self.offline = self.source_enabled = self.replica_enabled = False
         self.wait_count, self.no_tx, self.sync_relay_log = 1, 0, 1
         self.dumps, self.out_of_band, self.published = {}, {}, None
-        self.acknowledgements = {}
+        self.acknowledgements, self.foreign = {}, None
         if self.channel:
             self.channel.receiver = self.channel.applier = OFF
             self.channel.receiver_error = self.channel.applier_error = (0, "")

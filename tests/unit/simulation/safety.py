@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
 
+from .foreign_client import SERVER_ID
 from .mysqld import RUNNING, Server, Transaction
 from .network import Network
 from .scheduler import Scheduler
@@ -69,7 +70,9 @@ class Safety:
         if term and term.primary_uuid == server.uuid:
             replicas = [self._servers[m.name] for m in term.acknowledgers]
             copies = [s.name for s in replicas if any(p and p.has_gtid(transaction) for p in (s, s.sidecar))]
-            if len(copies) < min(term.k, 2):
+            # MySQL takes any acknowledgement. Such a commit is in the ledger all the same, and must not be lost.
+            foreign = server.acknowledgements.get(SERVER_ID, 0) > server.data.committed
+            if len(copies) + foreign < min(term.k, 2):
                 raise Violation(
                     "too_few_copies",
                     f"{server.name} returns OK for {transaction} with k={term.k}; registered copies: {copies}",

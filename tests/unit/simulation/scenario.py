@@ -143,6 +143,8 @@ WITH_STALLS = 4_000_000
 """The first seed of the scenarios with one of ``STALLS``. Every fourth has witnesses."""
 STALLS = ("hang_disk", "hang_disk", "stop_keeper", "replace_primary")
 """Faults after which a live primary is replaced."""
+WITH_FOREIGN_CLIENTS = 5_000_000
+"""The first seed of the scenarios that begin with a client that acknowledges. Every fourth has witnesses."""
 
 
 def as_witness(member: Member) -> Member:
@@ -151,6 +153,13 @@ def as_witness(member: Member) -> Member:
 
 def generate(seed: int) -> Scenario:
     scenario = _generate(seed)
+    if seed >= WITH_FOREIGN_CLIENTS:
+        chance = random.Random(-seed)
+        scenario = scenario if seed % 4 else _with_witnesses(scenario, chance)
+        client = Fault("foreign_client", value=chance.choice(("", "0.1", "0.6", "1.6")), lasts=chance.choice((6, 25)))
+        # No proof can know of a client before a heartbeat has reported it.
+        first = dataclasses.replace(scenario.faults[0], after=chance.uniform(3, 5), at_change=0)
+        return dataclasses.replace(scenario, faults=(client, first, *scenario.faults[1:3]))
     if seed >= WITH_STALLS:
         chance = random.Random(-seed)
         return _with_stall(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)

@@ -37,6 +37,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
     client_sessions,
     differing_tables,
     disk_full,
+    dump_threads,
     event_states,
     keeper_report,
     locks,
@@ -176,6 +177,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(event_states.after_promotion, lambda c: ([], []))
     yield from query(differing_tables.read, lambda c: set())
     yield from query(client_sessions.long_transactions, lambda c: [])
+    yield from query(dump_threads.read, lambda c: c.server.dump_threads)
     yield from query(client_sessions.clients, lambda c: [])
     yield from query(
         disk_full.binlog_waits_for_space, lambda c: readings.reports_no_space(c.server) and c.server.serves

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import semi_sync
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import FOREIGN
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, Rejoin, TermRow
 
@@ -363,6 +364,9 @@ def _insert_heartbeat(session: Connection, sql: str, values: Values) -> None:
     # A commit that waits for its acknowledgement still has its row locks.
     session.wait_for(lambda: not any(each.heartbeat for each in session.server.data.waiting))
     row = session.world.heartbeat_row(session.server, values[0])
+    last = session.server.data.heartbeats.get(row.server_uuid)
+    if last and last.term == row.term and last.clients >= FOREIGN:
+        row = dataclasses.replace(row, clients=last.clients)
     if session.transaction is None:
         _commit(session, Transaction(heartbeat=row))
     else:

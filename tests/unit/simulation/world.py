@@ -12,6 +12,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, Heartbeat
 
+from .foreign_client import SERVER_ID
 from .mysqld import DOWN, RUNNING, Channel, Dump, Server, Transaction
 from .network import Network
 from .safety import Safety
@@ -136,6 +137,8 @@ class World:
             for dump in server.dumps.values():
                 if dump.semi_sync and self._is_connected(dump, server):
                     kept[dump.replica.server_id] = max(dump.acknowledged, kept.get(dump.replica.server_id, 0))
+            if server.foreign and server.foreign.connected:
+                kept[SERVER_ID] = end
             acks = kept.values()
             if len(acks) < server.wait_count:
                 return
@@ -167,6 +170,8 @@ class World:
             if channel.relay and channel.applier == ON:
                 self._apply(server, channel)
         for server in running:
+            if server.foreign:
+                (server.foreign.disconnect if server.offline else server.foreign.connect_if_due)(self.scheduler.now)
             if server.dumps:
                 self._end_dumps(server)
             if server.data.committed < len(server.data.log) and not server.disk_hangs:

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Identify the binlog dump threads of a server, and tell its members' acknowledgements from foreign ones.
+
+MySQL accepts acknowledgements from any session that has set a user variable before it requests the binlog. Replicas and
+witnesses also leave their UUID in one.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Iterable, Optional
+
+from .session import Session
+from .state import TermRow
+
+FOREIGN = 1000
+"""Added to a heartbeat's ``clients`` while a foreign session may acknowledge. That exceeds any n, so the proof of every
+release refuses it."""
+
+_DUMPS = "FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND IN ('Binlog Dump', 'Binlog Dump GTID')"
+# By thread ID: a scan of this table would lock every session in turn.
+_VARIABLE = (
+    "FROM performance_schema.user_variables_by_thread v WHERE v.THREAD_ID = t.THREAD_ID AND LOWER(VARIABLE_NAME)"
+)
+_ACKNOWLEDGES = (
+    f"(SELECT COUNT(*) {_VARIABLE} IN ('rpl_semi_sync_replica', 'rpl_semi_sync_slave') AND VARIABLE_VALUE <> '0')"
+)
+_UUID = f"(SELECT MAX(CAST(LEFT(VARIABLE_VALUE, 36) AS BINARY(36))) {_VARIABLE} IN ('replica_uuid', 'slave_uuid'))"
+_IDS = f"SELECT t.PROCESSLIST_ID AS id {_DUMPS}"
+_IDENTITIES = f"""SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, t.PROCESSLIST_HOST AS host,
+    {_UUID} AS uuid, {_ACKNOWLEDGES} AS acknowledges {_DUMPS}"""
+_ENDED = """SELECT SUM(COUNT_STAR) AS ended FROM performance_schema.events_statements_summary_global_by_event_name
+    WHERE EVENT_NAME IN ('statement/com/Binlog Dump', 'statement/com/Binlog Dump GTID')"""
+
+COUNT_REPEATED = f"""SELECT COUNT(CONCAT({_UUID}, t.PROCESSLIST_HOST)) - COUNT(DISTINCT {_UUID}, t.PROCESSLIST_HOST)
+    {_DUMPS} AND {_ACKNOWLEDGES}"""
+"""Select by how much MySQL's count of semi-sync replicas is too high, because some have just reconnected."""
+
+
+@dataclasses.dataclass(frozen=True)
+class DumpThread:
+    """``id``: of its connection. ``uuid``: as the client states it; empty if it states none."""
+
+    id: int
+    user: str
+    host: str
+    uuid: str
+    acknowledges: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class Acknowledgers:
+    """The dump threads that acknowledge: how many there are, of how many ``members``, and those of no member."""
+
+    threads: int
+    members: int
+    foreign: tuple[DumpThread, ...] = ()
+
+    def clients(self, *, suspect: bool = False) -> int:
+        """Return the value for a heartbeat. ``suspect``: a foreign session matters although none is connected."""
+        return self.members + (FOREIGN if self.foreign or suspect else 0)
+
+    def correct(self, counted: int, *, suspect: bool = False) -> int:
+        """Return ``clients``, plus the sessions that are in MySQL's count but were not identified."""
+        return self.clients(suspect=suspect) + max(counted - self.threads, 0)
+
+
+def classify(term: Optional[TermRow], dumps: Iterable[DumpThread]) -> Acknowledgers:
+    """Compare the dump threads with the membership record. Without one that waits for replicas, count them. Pure."""
+    acknowledging = [each for each in dumps if each.acknowledges]
+    if term is None or not term.k:
+        return Acknowledgers(len(acknowledging), len(acknowledging))
+    names = {uuid.lower(): m.name for m in term.acknowledgers for uuid in (m.server_uuid, m.sidecar_uuid) if uuid}
+    # The copy of a member's host states the same UUID, and counts as one more.
+    members = {(names[each.uuid], each.host) for each in acknowledging if each.uuid in names}
+    foreign = tuple(each for each in acknowledging if each.uuid not in names)
+    return Acknowledgers(len(acknowledging), len(members), foreign)
+
+
+def read(session: Session, known: tuple[DumpThread, ...] = (), *, within: float) -> tuple[DumpThread, ...]:
+    """Return the server's dump threads.
+
+    :param known: the last result on this connection. A dump thread cannot change its variables.
+    """
+    if known and {row["id"] for row in session.query(_IDS, within=within)} == {each.id for each in known}:
+        return known
+    return tuple(
+        DumpThread(
+            row["id"], str(row["user"]), str(row["host"]), (row["uuid"] or "").lower(), bool(row["acknowledges"])
+        )
+        for row in session.query(_IDENTITIES, within=within)
+    )
+
+
+def count_ended(session: Session, *, within: float) -> int:
+    """Return how many dump threads have ended, however short they were."""
+    return int(session.one(_ENDED, within=within)["ended"] or 0)

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Who counts as an acknowledger, and what a doubted heartbeat is worth."""
+
+from __future__ import annotations
+
+import dataclasses
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import lease
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.foreign_ack_plan import (
+    Sightings,
+    missed_a_session,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import FOREIGN, DumpThread, classify
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, TermRow
+
+MEMBERS = (
+    Member("db1", "h1", server_uuid="a"),
+    Member("db2", "h2", server_uuid="B", sidecar_uuid="s"),
+    Member("db3", "h3", server_uuid="c", acknowledges=False),
+)
+TERM = TermRow(1, 1, "a", MEMBERS, 1)
+MEMBER, CLIENT = DumpThread(1, "repl", "h2", "b", True), DumpThread(2, "cdc", "app", "", True)
+
+
+@pytest.mark.parametrize(
+    ("second", "clients"),
+    [
+        ({}, 1),
+        ({"uuid": "s"}, 1),
+        ({"host": "copy"}, 2),
+        ({"uuid": "", "acknowledges": False}, 1),
+        *(({"uuid": uuid}, FOREIGN + 1) for uuid in ("", "a", "c", "x")),
+    ],
+)
+def test_second_session_counts_by_its_identity(second, clients):
+    found = classify(TERM, [MEMBER, dataclasses.replace(MEMBER, id=2, **second)])
+    assert found.correct(found.threads) == clients
+    assert found.correct(found.threads + 1) == clients + 1
+
+
+def test_only_a_new_session_is_a_return():
+    lingering = Sightings().seen([CLIENT], 0).seen([CLIENT], 1)
+    assert lingering.affects(1) and not lingering.affects(2)
+    again = [dataclasses.replace(CLIENT, id=3)]
+    assert lingering.seen(again, 61).affects(180) and not lingering.seen(again, 61).affects(182)
+    assert not lingering.seen(again, 600).affects(601)
+
+
+def test_end_of_a_known_session_is_no_missed_one():
+    assert not missed_a_session([MEMBER], [], 1)
+    assert missed_a_session([MEMBER], [MEMBER], 1)
+
+
+@pytest.mark.parametrize(
+    ("earlier", "now", "entitled"),
+    [({}, 1.4, True), ({}, 1.6, False), ({"term": 0}, 1.4, False), ({"source_active": False}, 1.4, False)],
+)
+def test_doubted_heartbeats_leave_the_lease_as_it_was(earlier, now, entitled):
+    beat = dataclasses.replace(lease.Beat(0.0, "a", 1), **earlier)
+    for sent_at in (0.5, 1.3):
+        beat = lease.doubt(lease.Beat(sent_at, "a", 1), beat)
+    facts = lease.Facts(now, lease.LocalStatus(now, "a", True, 1, 1, "a"), beat)
+    assert (lease.claim(facts, lease.Timing()).standing == lease.ENTITLED) == entitled
+    assert lease.should_poll_replicas(facts, lease.Timing())
