@@ -53,7 +53,7 @@ def fence(local: LocalHost) -> HostState:
     with local.session() as session:
         session.execute(f"SET SESSION lock_wait_timeout = {_LOCK_WAIT}", within=WITHIN)
         if not _set_read_only(session):
-            for client in client_sessions.clients(session, within=WITHIN):
+            for client in client_sessions.clients(session, within=WITHIN, with_killed=False):
                 client_sessions.end(session, client.id, within=WITHIN)
             # A commit that waits for a semi-sync replica blocks the statement, but also every later commit.
             if not _set_read_only(session) and not read_state(session, within=WITHIN).semi_sync.wait_sessions:

@@ -138,7 +138,7 @@ class Server:
 
     def end_sessions(self) -> int:
         """:raises HaError: the query failed."""
-        found = client_sessions.clients(self.session(), within=2.0)
+        found = client_sessions.clients(self.session(), within=2.0, with_killed=False)
         return [client_sessions.end(self.session(), client.id, within=2.0) for client in found].count(
             client_sessions.ENDED
         )
