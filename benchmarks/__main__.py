@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from benchmarks import (
+    acknowledger_cost,
     backup_full,
     backup_stream,
     binlog_keys,
@@ -83,6 +84,11 @@ BENCHMARKS: Mapping[str, Entry] = {
         haproxy_outage.run, "write outage through HAProxy versus the VIP: crash, lost host, switchover", 3
     ),
     proof_cost.NAME: Entry(proof_cost.run, "failover time and commit rate versus a release without checkpoints", 9),
+    acknowledger_cost.NAME: Entry(
+        acknowledger_cost.run,
+        "the same versus release 0.2.0, also with 2,000 idle connections",
+        runs=acknowledger_cost.RUNS,
+    ),
     write_port_cost.NAME: Entry(write_port_cost.run, "throughput through the write port versus MySQL's own port"),
     group_replication.NAME: Entry(
         group_replication.run, "manager_failover alternating with Group Replication's failover (runs only by name)", 0

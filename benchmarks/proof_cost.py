@@ -29,7 +29,7 @@ WRITER = {"connections": 1, "fresh_connections": 1, "pause_ms": 30}
 _NEWER_KEYS = ("max_failover_lag", "switchover_timeout")
 
 
-def _commit_rate(cluster: Cluster, seconds: float) -> float:
+def commit_rate(cluster: Cluster, seconds: float) -> float:
     name = cluster.primary().name
     primary = next(member for member in cluster.access.members if member.name == name)
     with (
@@ -48,7 +48,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
         for _number, release in alternating(list(outages), runs):
             if release != running:
                 baseline.use(cluster, running := release)
-            rates[release].append(_commit_rate(cluster, QUICK_SECONDS if quick else SECONDS))
+            rates[release].append(commit_rate(cluster, QUICK_SECONDS if quick else SECONDS))
             log_progress(f"{NAME} {release}: {rates[release][-1]:.0f} commits/s")
             outages[release].take(kill)
     for kind, target, parts in (

@@ -10,7 +10,16 @@ from typing import Any, NamedTuple
 from drills.core.checks import Check, trouble
 from drills.core.rounds import run_case, write_report
 from drills.errors import RUN_ERRORS
-from drills.operations import certificates, habits, many_tables, rebuild, rolling_restart, settings_lost, update
+from drills.operations import (
+    certificates,
+    foreign_acknowledger,
+    habits,
+    many_tables,
+    rebuild,
+    rolling_restart,
+    settings_lost,
+    update,
+)
 from drills.operations.stage import SCHEMA, Stage
 from harness import manager
 from harness.cluster import Cluster
@@ -60,6 +69,11 @@ DRILLS: Mapping[str, Drill] = {
         (settings_lost.overridden, settings_lost.link_repointed, settings_lost.written_without_gtid),
         settings_lost.MUTANTS,
     ),
+    foreign_acknowledger.NAME: Drill(
+        "A CDC client acknowledges commits, and stays with the primary in a network partition",
+        (foreign_acknowledger.keeps_reconnecting, foreign_acknowledger.connects_once),
+        foreign_acknowledger.MUTANTS,
+    ),
     "ordinary_habits": Drill(
         "Scheduled events, FLUSH on replicas, and unsuitable tables and accounts",
         (habits.events, habits.flush, habits.warnings),
@@ -80,13 +94,17 @@ TITLES = {
     "successor": "Another server becomes the primary",
     "kept_out": "A server with a transaction without a GTID does not acknowledge",
     "reported": "The status warns",
+    "ended": "The foreign acknowledger is ended at once",
+    "reader_stays": "An ordinary binlog reader stays connected",
+    "not_proven": "No failover is proven while it keeps reconnecting",
+    "released": "The isolated primary gives up the VIP and the write port",
     "updated": "Every service runs this version, without a failover",
     "verified": "A verification follows the backup, and passes",
     "catalogue": "The backup host answers the manager throughout",
     "consistent": "Every table is the same on every server",
     "progress": "Long jobs show their progress and an estimate",
     "refusal": "The playbook refuses, and says what to do",
-    "failover": "A crash gets a proven failover",
+    "failover": "A lost primary gets a proven failover",
     "pause": "Writes continued",
     "flawless": "No connection and no commit failed",
     "rows": "Every acknowledged row is on every server",

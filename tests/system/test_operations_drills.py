@@ -13,6 +13,8 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 BREAKS = {
     "serves_wrong_rows": "no_reads",
     "starts_unchecked": "start_refused",
+    "only_counts": "ended",
+    "trusts_any_commit": "released",
     "never_loaded": "renewed",
     "no_switchover": "switchover",
     "keepers_not_restarted": "updated",

@@ -13,6 +13,7 @@ from typing import Optional
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Reason
 from ..server import dialect, settings, stand_in
+from ..server.dump_threads import FOREIGN
 from ..server.settings import Drift
 from ..server.state import (
     CONNECTING,
@@ -492,6 +493,8 @@ def uncertain(
     beat = next((b for b in primary.heartbeats if b.server_uuid == primary.server_uuid), None)
     if beat is None or primary.clock - beat.written_at > FRESH_WITHIN:
         doubts.append(f"{primary.name} writes no heartbeat: its keeper is not running, or commits are blocked")
+    elif beat.clients >= FOREIGN:
+        doubts.append(f"a client of {primary.name} acknowledges commits without being a registered semi-sync replica")
     return doubts
 
 

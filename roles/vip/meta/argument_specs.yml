@@ -100,7 +100,7 @@ argument_specs:
         type: str
       vip_tick:
         description:
-          - Seconds between the keeper's polls of the local server. It makes one decision per poll.
+          - Seconds between the keeper's polls of the local server during a change of role, or while a heartbeat is late.
         type: float
       vip_heartbeat_interval:
         description:
