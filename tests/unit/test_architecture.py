@@ -45,6 +45,7 @@ BASE = frozenset(
 _READING = frozenset({"base", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
+_HOUSEKEEPING = frozenset({"housekeeping", "atomic_json", "binlog", "startup"})
 _REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
 # The other packages that each package may import. An unlisted package is a finding: add it with its dependencies.
@@ -69,15 +70,16 @@ PACKAGES: dict[str, frozenset[str]] = {
     "rows": frozenset({"base", "server"}),
     "startup": frozenset({"base", "server", "durable_file"}),
     "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog"},
-    "certificates": _READING | {"config_file", "durable_file", "housekeeping"},
+    "certificates": _READING | {"config_file", "durable_file"} | _HOUSEKEEPING,
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone", "durable_file"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
-    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report", "housekeeping", "startup"},
+    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"} | _HOUSEKEEPING,
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
-    | {"durable_file", "relay_log_report", "flow_control", "housekeeping"},
+    | {"durable_file", "relay_log_report", "flow_control"}
+    | _HOUSEKEEPING,
     "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
     # The caller runs the consistency check on the copy: a backup that verifies itself proves nothing.
@@ -91,21 +93,22 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "flow_control"}
-    | {"housekeeping"},
+    | _HOUSEKEEPING,
     "migration": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
-    | {"flow_control", "housekeeping", "upgrade"},
+    | {"flow_control", "upgrade"}
+    | _HOUSEKEEPING,
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
-    "group": _READING | {"clone", "journal", "flow_control", "atomic_json", "housekeeping"} | _SERVICE,
+    "group": _READING | {"clone", "journal", "flow_control"} | _HOUSEKEEPING | _SERVICE,
     "router": _READING | _SERVICE,
     "manager": _SEMI_SYNC
     | _REPORTING
     | _SERVICE
     | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control", "atomic_json"}
-    | {"housekeeping"},
+    | _HOUSEKEEPING,
 }
 PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}

@@ -73,16 +73,17 @@ def changes_data_anonymously(events: Iterable[Row]) -> bool:
     return any(each["Event_type"] == _ANONYMOUS and not changes_no_data(next(rest, each)) for each in rest)
 
 
-def mark_local_server(log: Log) -> None:
+def mark_local_server(log: Log, *, as_replica: bool = False) -> None:
     """Run ``mark`` on this host's server, if the role server has set it up."""
     if settings := config.load():
         with contextlib.closing(settings.connect_as_root()) as session:
-            mark(session, log)
+            mark(session, log, as_replica=as_replica)
 
 
-def mark(session: Session, log: Log, directory: str = DIRECTORY) -> list[str]:
+def mark(session: Session, log: Log, directory: str = DIRECTORY, *, as_replica: bool = False) -> list[str]:
     """Search the files written since the last call. Return those with a finding that has no stand-in.
 
+    :param as_replica: another server is the primary, whatever this one's membership record says.
     :raises HaError: a statement failed. The next call repeats the search.
     """
     path = os.path.join(directory, "progress.json")
@@ -100,7 +101,7 @@ def mark(session: Session, log: Log, directory: str = DIRECTORY) -> list[str]:
             return []
         progress = _search(session, server, known, directory)
         # A mere doubt costs a replica a clone. On the primary it would stop all replication, so it waits.
-        if progress.unread and server["read_only"] and not _is_registered_primary(session):
+        if progress.unread and (as_replica or (server["read_only"] and not _is_registered_primary(session))):
             progress = dataclasses.replace(progress, pending=[*progress.pending, *progress.unread], unread=[])
         if progress.pending and _add_stand_ins(session, server, progress, directory, log):
             progress = dataclasses.replace(progress, pending=[])

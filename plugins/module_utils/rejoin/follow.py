@@ -133,6 +133,7 @@ class RejoinService:
         if pending is not None and _already_replicating(state, found.primary.server_uuid, False):
             # A convergence run has started replication on it, and holds the lock until it is verified.
             return self._clone_if_due(found) if self._verify(pending, found) else EXIT_AGAIN
+        mark_local_server(self._log, as_replica=True)
         self._prepare_discard(state, found)
         # A failover may be about to stop its receiver, or a convergence run to clone it, so the state read before
         # taking the lock may be stale.

@@ -162,7 +162,7 @@ class Rejoin:
             try:
                 session = self._pool.session(self._request.name)
                 if not self._check_only:
-                    mark_local_server(self._log)
+                    mark_local_server(self._log, as_replica=True)
                 # Read this server before the primary, or transactions replicated in between would look errant.
                 state = read_state(session, within=STATEMENT_WITHIN)
             except ConnectFailed as error:
