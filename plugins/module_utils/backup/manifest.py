@@ -202,7 +202,8 @@ def objection(found: Manifest) -> str:
         if name not in SETTINGS or "../" in str(value):
             return f"its manifest sets the mysqld option {name[:100]!r} in a way that is not allowed"
     for file in found.files:
-        if not is_safe_path(file.path):
+        # Unlike a remote, a disk can store a table name with a line break.
+        if not is_safe_path(file.path.replace("\n", " ").replace("\r", " ")):
             return f"its manifest lists an invalid path {file.path[:100]!r}"
         if found.encrypted and not file.path.endswith(".enc"):
             return f"it is encrypted, but its manifest lists the unencrypted file {file.path[:100]!r}"

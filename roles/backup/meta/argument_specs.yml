@@ -247,7 +247,7 @@ argument_specs:
   recall:
     short_description: Download what a restore needs and the repository no longer has
     description:
-      - Takes the recovery target from the C(mysql_ha_restore_*) variables. Does nothing on a host without off-site copies.
+      - Takes the recovery target as the playbook C(point_in_time) does. Does nothing on a host without off-site copies.
       - Sets C(backup_recall_pending) in check mode if a download is needed.
     options:
       backup_recall_since:

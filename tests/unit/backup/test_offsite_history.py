@@ -95,18 +95,19 @@ def test_window_follows_the_remote_and_an_expired_file_of_a_retained_backup_is_r
     assert offsite_history.rows(served(lost)) == rows[:-1]
 
 
-def test_backup_in_an_archive_storage_class_blocks_no_other(lost, monkeypatch):
+@pytest.mark.parametrize("file", ["manifest.json", "data/ibdata1"])
+def test_backup_in_an_archive_storage_class_blocks_no_other(lost, monkeypatch, file):
     get = lost.remote.get
 
     def get_unless_archived(names, directory):
-        readable = [name for name in names if not name.startswith(f"full/{lost.names[0]}/")]
+        readable = [name for name in names if name != f"full/{lost.names[0]}/{file}"]
         get(readable, directory)
         if len(readable) < len(names):
             raise HaError("offsite_failed", "rclone: Object in GLACIER, restore first")
 
     monkeypatch.setattr(lost.remote, "get", get_unless_archived)
     found = lost.download(ALL)
-    assert found["fulls"] == lost.names[:0:-1] and "archive" in found["missing"][f"full/{lost.names[0]}/manifest.json"]
+    assert found["fulls"] == lost.names[:0:-1] and "archive" in found["missing"][f"full/{lost.names[0]}/{file}"]
 
 
 @pytest.mark.parametrize("code", ["offsite_failed", "offsite_damaged"])
@@ -130,10 +131,10 @@ def test_long_term_backups_survive_nightly_retention_across_a_new_year_without_t
     assert {name[:8]: plan.kept[name] for name in plan.standalone} == {
         "20251128": "the yearly backup of 2025",
         "20251201": "the monthly backup of 2025-12",
-        "20251229": "the weekly backup of 2026-W01",
+        "20251229": "the weekly backup of 2025-12-29",
         "20260101": "the yearly backup of 2026",
-        "20260105": "the weekly backup of 2026-W02",
-        "20260112": "the weekly backup of 2026-W03",
+        "20260105": "the weekly backup of 2026-01-05",
+        "20260112": "the weekly backup of 2026-01-12",
     }
     assert len(world.files) == 2 and catalogue(world.contents, 2, world.now).promise.state == "kept"
     assert plan.standalone.isdisjoint(full.name for full in rotation.without_outlived(world.contents))

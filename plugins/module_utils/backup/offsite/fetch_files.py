@@ -8,7 +8,7 @@ import contextlib
 import hashlib
 import os
 import re
-from typing import Callable, Iterable, Iterator, Mapping
+from typing import Callable, Iterable, Iterator, Mapping, Sequence
 
 from ... import durable_file, fault_points
 from ...errors import HaError
@@ -23,6 +23,16 @@ THREADS = 4
 ARCHIVED = "it is in an archive storage class, and must first be restored on the remote"
 _ARCHIVE_ERROR = re.compile(r"GLACIER|InvalidObjectState|BlobArchived")
 _CHUNK = 1 << 20
+
+
+@contextlib.contextmanager
+def unless_archived() -> Iterator[None]:
+    """Suppress the error for an object that is ``ARCHIVED``. rclone has transferred the others of its batch."""
+    try:
+        yield
+    except HaError as error:
+        if not _ARCHIVE_ERROR.search(error.message):
+            raise
 
 
 class Fetcher:
@@ -47,18 +57,19 @@ class Fetcher:
         """Download small files and return their contents by name, except those that are ``ARCHIVED``."""
         found = {}
         for batch in batches(wanted, self._listed):
-            try:
-                self._remote.get(batch, self._coming)
-            except HaError as error:
-                if not _ARCHIVE_ERROR.search(error.message):
-                    raise
-                batch = [name for name in batch if os.path.exists(os.path.join(self._coming, name))]
-            for name in batch:
+            for name in self._get(batch):
                 with open(os.path.join(self._coming, name), "rb") as file:
                     found[name] = file.read()
                 os.unlink(os.path.join(self._coming, name))
                 self.read[name] = hashlib.sha256(found[name]).hexdigest()
         return found
+
+    def _get(self, batch: Sequence[str]) -> Sequence[str]:
+        """Download a batch, and return its files that are not ``ARCHIVED``."""
+        with unless_archived():
+            self._remote.get(batch, self._coming)
+            return batch
+        return [name for name in batch if os.path.exists(os.path.join(self._coming, name))]
 
     def files(self, wanted: Mapping[str, str]) -> dict[str, str]:
         """Download files to their places in the repository.
@@ -75,6 +86,7 @@ class Fetcher:
             copies = {path: [name for name in names.copies(path, self._listed) if name not in tried] for path in left}
             found = {name: path for path, (name, *_others) in ((path, each) for path, each in copies.items() if each)}
             left = {}
+            errors.update(dict.fromkeys(found.values(), ARCHIVED))
             for name, digest in self._digests(found):
                 path = found[name]
                 if digest == wanted[path]:
@@ -89,12 +101,11 @@ class Fetcher:
         return errors
 
     def _digests(self, wanted: Iterable[str]) -> Iterator[tuple[str, str]]:
-        """Download the files and yield each one with its checksum."""
+        """Download the files and yield each one with its checksum, except those that are ``ARCHIVED``."""
         every = tuple(wanted)
         meter = Meter(self._report_progress, "downloading", sum(self._listed[name] for name in every))
         for batch in batches((name for name in every if self._listed[name] < LARGE), self._listed):
-            self._remote.get(batch, self._coming)
-            for name in batch:
+            for name in self._get(batch):
                 yield name, digest(os.path.join(self._coming, name))
                 fault_points.reach("offsite:came")
             meter.add(sum(self._listed[name] for name in batch))
@@ -104,7 +115,8 @@ class Fetcher:
             work = {pool.submit(self._resume, name): name for name in large}
             try:
                 for each in concurrent.futures.as_completed(work):
-                    yield work[each], each.result()
+                    with unless_archived():
+                        yield work[each], each.result()
                     meter.add(self._listed[work[each]])
                     meter.report()
             finally:

@@ -20,7 +20,7 @@ from ..repository import Repository
 from ..repository_reader import STATUS, parse_status
 from ..signature import Verifier
 from . import increments
-from .fetch_files import digest
+from .fetch_files import digest, unless_archived
 from .increments import Increment, Prefix
 from .remote import Remote
 
@@ -57,10 +57,9 @@ class OpenFileDownload:
         """Return the archiver's status according to the newest increment. Only ``write`` verifies the data."""
         while self._chain:
             name = self._chain[-1].name(self._directory)
-            try:
+            with contextlib.suppress(ValueError), unless_archived():
                 return parse_status(self._parse_newest(_first_line(self._remote.read(name)))[1])
-            except ValueError:
-                self._discard([self._chain[-1]])
+            self._discard([self._chain[-1]])
         return None
 
     def _parse_header(self, line: bytes) -> tuple[str, dict[str, Any]]:
@@ -165,7 +164,8 @@ class OpenFileDownload:
             intact.update(each for each in wanted if self._is_intact(each, coming))
             wanted = [each for each in wanted if each not in intact]
             if wanted:
-                self._remote.get([each.name(self._directory) for each in wanted], coming)
+                with unless_archived():
+                    self._remote.get([each.name(self._directory) for each in wanted], coming)
                 intact.update(each for each in wanted if self._is_intact(each, coming))
                 self._discard([each for each in wanted if each not in intact])
 

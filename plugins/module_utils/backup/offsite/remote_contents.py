@@ -153,7 +153,7 @@ class RemoteContents:
 
     def size_of(self, path: str) -> int:
         """Return the size of a remote file; 0 if it does not exist."""
-        return max((self.listed[name] for name in names.copies(path, self.listed)), default=0)
+        return next(filter(None, (self.listed[name] for name in names.copies(path, self.listed))), 0)
 
     def manifest_text(self, name: str) -> bytes:
         return zlib.decompress(self._manifests[name][1])
