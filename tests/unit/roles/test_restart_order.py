@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import yaml
 
 SERVICE = Path(__file__).resolve().parents[3] / "roles/server/tasks/service.yml"
@@ -38,11 +39,14 @@ def test_primary_restarts_last_although_it_is_first_in_the_inventory(tmp_path):
     assert re.findall(r"\b(?:restart|resume) db\d", done.stdout) == expected
 
 
-def test_host_that_is_lost_in_its_restart_stops_the_others(tmp_path):
+@pytest.mark.parametrize(
+    "variable", ["__server_settings_check=check", "__server_start_state=started"], ids=["in the check", "in systemctl"]
+)
+def test_host_that_is_lost_in_its_restart_stops_the_others(tmp_path, variable):
     ssh = tmp_path / "ssh"
     ssh.write_text("#!/bin/sh\nexit 255\n")
     ssh.chmod(0o700)
     steps = [{"import_tasks": str(SERVICE.with_name("restart.yml"))}]
-    done = restart(tmp_path, steps, "-e", f"ansible_ssh_executable={ssh} __server_unit=mysql")
+    done = restart(tmp_path, steps, "-e", f"ansible_ssh_executable={ssh} __server_unit=mysql {variable}")
 
     assert re.findall(r"\[(db\d)\]: UNREACHABLE", done.stdout) == ["db2"], done.stdout + done.stderr
