@@ -288,10 +288,11 @@ class Run:
             self.report.events, failures = self.effects.enable_events(new_primary)
             self.report.notes += failures
             # The clients that have waited can keep the new primary from answering in time.
-            for _attempt in range(_FINAL_POLLS):
-                observation = self.effects.observe()
+            observation = self.effects.observe()
+            for _attempt in range(_FINAL_POLLS - 1):
                 if new_primary in observation.states:
                     break
+                observation = self.effects.observe()
             after = diagnose(observation, acknowledgement=row.acknowledgement)
             self.report.topology_after = {name: s.verdict for name, s in after.servers.items()}
             if after.primary != new_primary or after.servers[new_primary].verdict != verdicts.PRIMARY:

@@ -7,39 +7,30 @@ import contextlib
 import dataclasses
 import math
 import threading
-import weakref
-from typing import Callable, Optional
+from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
 from ..housekeeping import config as housekeeping
 from ..server import client_sessions, dump_threads, schema
-from ..server.dump_threads import Acknowledgers, DumpThread
+from ..server.dump_threads import SURVEY, Acknowledgers, DumpThread, Survey
 from ..server.keeper_report import Problem
-from ..server.session import Session
+from ..server.session import Row, Session
 from ..server.state import TermRow
 from .foreign_ack_plan import Sightings, missed_a_session
 
 _LOG_EVERY = 60.0
-
-
-@dataclasses.dataclass(frozen=True)
-class _Scan:
-    dumps: tuple[DumpThread, ...] = ()
-    term: Optional[TermRow] = None
-
-    @property
-    def acknowledgers(self) -> Acknowledgers:
-        return dump_threads.classify(self.term, self.dumps)
+_OWN_BEAT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, source_active, wait_count
+    FROM {schema.SCHEMA}.heartbeat WHERE server_uuid = @@GLOBAL.server_uuid"""
 
 
 class AcknowledgerGuard:
-    """Shared by the threads of both heartbeats, each with its own session. ``revision``: of the current record."""
+    """Shared by the threads of both heartbeats, each with its own session."""
 
     def __init__(self, clock: Callable[[], float], log: Callable[[str], None]) -> None:
         self._clock, self._log = clock, log
         self._lock = threading.Lock()
         self._sightings = Sightings()
-        self._scans: weakref.WeakKeyDictionary[Session, _Scan] = weakref.WeakKeyDictionary()
+        self._last: tuple[Optional[Session], Survey, Optional[TermRow]] = (None, Survey(), None)
         self._error = ""
         self._logged_at = -math.inf
 
@@ -48,41 +39,52 @@ class AcknowledgerGuard:
         recent = self._sightings.is_recent(self._clock())
         return [Problem("foreign_acknowledger", self._describe(), blocks_writes=False)] if recent else []
 
-    def commit_heartbeat(self, session: Session, term: int, revision: int, *, within: float) -> bool:
-        """Commit the heartbeat row. Return whether only members can have acknowledged it."""
-        began, ended = self._clock(), dump_threads.count_ended(session, within=within)
-        before = self._scan(session, revision, within)
-        found = before.acknowledgers
-        clients = found.clients(suspect=self._sightings.expects_return(began))
-        schema.write_keeper_heartbeat(session, term, clients, found.threads, within=within)
-        after = self._scan(session, revision, within)
-        ended = dump_threads.count_ended(session, within=within) - ended
+    def commit_heartbeat(self, session: Session, term: int, revision: int, *, within: float) -> tuple[Row, bool]:
+        """Commit the heartbeat row. Return it, and whether only members can have acknowledged it.
+
+        That normally takes two round trips: on an overloaded host, each one uses up part of the lease.
+
+        :param revision: that of the current membership record.
+        """
+        began = self._clock()
+        last, record = self._last[1:] if self._last[0] is session else (Survey(), None)
+        if record is None or record.revision != revision:
+            record = _read_term(session, within)
+        before = dump_threads.survey(session, session.batch(SURVEY, within=within), last, within=within)
+        found = self._check(session, record, before.dumps, within)
+        clients, then = found.clients(suspect=self._sightings.expects_return(began)), [(_OWN_BEAT, ()), *SURVEY]
+        rows, *results = schema.write_keeper_heartbeat(session, term, clients, found.threads, within=within, then=then)
+        after = dump_threads.survey(session, results, before, within=within)
+        self._check(session, record, after.dumps, within)
+        self._last = session, after, record
+        missed = missed_a_session(before.dumps, after.dumps, after.ended - before.ended)
         with self._lock:
-            if self._sightings.affects(began) or missed_a_session(before.dumps, after.dumps, ended):
-                return False
-            self._sightings = dataclasses.replace(self._sightings, uncovered=False)
-        return True
+            by_members = not (missed or self._sightings.affects(began))
+            if by_members:
+                self._sightings = dataclasses.replace(self._sightings, uncovered=False)
+        return rows[0], by_members
 
     def out_of_band_clients(self, session: Session, counted: int, term: TermRow, *, within: float) -> int:
         """Return ``clients`` for an out-of-band heartbeat, given MySQL's count."""
-        found = self._scan(session, term.revision, within, term).acknowledgers
+        found = self._check(session, term, dump_threads.read(session, within=within), within)
         return found.correct(counted, suspect=self._sightings.uncovered)
 
-    def _scan(self, session: Session, revision: int, within: float, term: Optional[TermRow] = None) -> _Scan:
-        last = self._scans.get(session, _Scan())
-        scan = _Scan(dump_threads.read(session, last.dumps, within=within), term or last.term)
-        # A member is registered before it acknowledges, so a record that is read after its thread names it.
-        if scan.term is None or scan.term.revision != revision or scan.acknowledgers.foreign:
-            scan = _Scan(scan.dumps, _read_term(session, within))
-        self._scans[session] = scan
-        if foreign := scan.acknowledgers.foreign:
+    def _check(
+        self, session: Session, term: Optional[TermRow], dumps: Sequence[DumpThread], within: float
+    ) -> Acknowledgers:
+        """Classify the dump threads, and end the foreign ones."""
+        found = dump_threads.classify(term, dumps)
+        if found.foreign:
+            # A member is registered before it acknowledges, so a record that is read after its thread names it.
+            found = dump_threads.classify(_read_term(session, within), dumps)
+        if found.foreign:
             with self._lock:
-                self._sightings = self._sightings.seen(foreign, self._clock())
-            self._error = max(_end(session, each.id, within) for each in foreign)
+                self._sightings = self._sightings.seen(found.foreign, self._clock())
+            self._error = max(_end(session, each.id, within) for each in found.foreign)
             if self._clock() - self._logged_at >= _LOG_EVERY:
                 self._logged_at = self._clock()
                 self._log(self._describe())
-        return scan
+        return found
 
     def _describe(self) -> str:
         sightings = self._sightings

@@ -39,8 +39,6 @@ _SEEN_WITHOUT_SCHEMA = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
 # Membership records are append-only, so this number changes whenever the result of ``_SEEN`` does.
 _ROLE_DIGEST = f"""SELECT MAX(revision) << 3 | @@read_only << 2 | @@super_read_only << 1 | @@offline_mode AS digest
     FROM {schema.SCHEMA}.term"""
-_OWN_BEAT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, source_active, wait_count
-    FROM {schema.SCHEMA}.heartbeat WHERE server_uuid = @@GLOBAL.server_uuid"""
 
 
 SETTINGS = {"innodb_lock_wait_timeout": 1, "lock_wait_timeout": 1}
@@ -174,7 +172,7 @@ def opener(
     name: str, host: str, port: int, login: Callable[[], Login], within: float, settings: Mapping[str, Any]
 ) -> Open:
     """Return a connection factory for the threads. ``login`` is called for each connection."""
-    return lambda: Session.connect(name, host, port, login(), within=within, settings=settings)
+    return lambda: Session.connect(name, host, port, login(), within=within, settings=settings, batches=True)
 
 
 class Worker(threading.Thread, abc.ABC):
@@ -396,9 +394,8 @@ class HeartbeatWriter(Worker):
         try:
             session = self.session()
             sent_at = self._clock()
-            by_members = self._guard.commit_heartbeat(session, term, revision, within=self._deadline)
+            row, by_members = self._guard.commit_heartbeat(session, term, revision, within=self._deadline)
             self.local_state.put_commit_time(self._clock() - sent_at)
-            row = session.one(_OWN_BEAT, within=self._deadline)
         except HaError as error:
             self.local_state.put_error("heartbeat", error.message)
             return error.code == "connection_lost"

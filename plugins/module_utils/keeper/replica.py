@@ -20,13 +20,15 @@ RECONNECT_GRACE = 10.0
 """Seconds of lag up to which a replica that has lost its source still serves. That bridges a failover. Later it may be
 a replica that the failover did not reach, and hold transactions that the new primary has dropped."""
 
+_UPTIME = "(SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime')"
+"""Costly: MySQL adds up the counters of all sessions for it."""
 _QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.read_only AS read_only,
     @@GLOBAL.offline_mode AS offline, LOWER(t.primary_uuid) AS primary_uuid, t.members,
     (SELECT r.state FROM {schema.SCHEMA}.rejoin r WHERE r.server_uuid = @@GLOBAL.server_uuid
         ORDER BY r.term DESC LIMIT 1) AS rejoin,
     c.SERVICE_STATE AS receiver, LOWER(c.SOURCE_UUID) AS source_uuid, a.SERVICE_STATE AS applier,
     d.DESIRED_DELAY AS delay, h.sequence, UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(h.written_at) AS heartbeat_age,
-    (SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime') AS uptime
+    {{uptime}} AS uptime
     FROM (SELECT primary_uuid, members FROM {schema.SCHEMA}.term ORDER BY revision DESC LIMIT 1) t
     LEFT JOIN {schema.SCHEMA}.heartbeat h ON h.server_uuid = t.primary_uuid
     LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''
@@ -81,7 +83,7 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
 
 
 class ReplicaMonitor(Worker):
-    """Samples the local server twice a second. ``status`` is the entry ``replica`` of the status file."""
+    """Samples a replica twice a second, and a primary once. ``status`` is the entry ``replica`` of the status file."""
 
     def __init__(
         self, local_state: LocalState, open_session: Open, clock: Clock, differs: Callable[[], bool] = bool
@@ -91,17 +93,30 @@ class ReplicaMonitor(Worker):
         self._local_state = local_state
         self._heartbeat: tuple[str, int] = ("", 0)
         self._heartbeat_seen_at = 0.0
+        self._server_start: tuple[Optional[Session], float] = (None, 0.0)
         self.status: Optional[dict[str, Any]] = None
 
     def run(self) -> None:
         while not self._local_state.stopped:
             try:
                 asked_at = self._clock()
-                self.record(dataclasses.replace(read_sample(self.session()), differs=self._differs()), asked_at)
+                self.record(dataclasses.replace(self._read(), differs=self._differs()), asked_at)
             except HaError:
                 # The observer polls the same server and reports the error. The last sample expires by its age.
                 pass
-            self._local_state.wait_for_stop(POLL_EVERY)
+            self._local_state.wait_for_stop(POLL_EVERY * (2 if self._is_primary() else 1))
+
+    def _is_primary(self) -> bool:
+        return self.status is not None and self.status["reason_code"] == "primary"
+
+    def _read(self) -> Sample:
+        session = self.session()
+        if self._server_start[0] is session:
+            return read_sample(session, self._clock() - self._server_start[1])
+        sample = read_sample(session)
+        if sample.server_uuid:
+            self._server_start = session, self._clock() - sample.uptime
+        return sample
 
     def record(self, sample: Sample, asked_at: float) -> None:
         """Turn a sample into the status."""
@@ -127,8 +142,11 @@ def is_out_of_service(members: str, server_uuid: str) -> bool:
         return True
 
 
-def read_sample(session: Session) -> Sample:
-    rows = schema.query_if_exists(session, _QUERY, within=QUERY_TIMEOUT)
+def read_sample(session: Session, uptime: Optional[float] = None) -> Sample:
+    """Sample the server. ``uptime`` is queried unless it is given."""
+    rows = schema.query_if_exists(
+        session, _QUERY.format(uptime=_UPTIME if uptime is None else f"{uptime:.3f}"), within=QUERY_TIMEOUT
+    )
     if not rows:
         return Sample()
     row = rows[0]

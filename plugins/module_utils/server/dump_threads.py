@@ -8,9 +8,9 @@ witnesses also leave their UUID in one.
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Optional
+from typing import Iterable, Optional, Sequence
 
-from .session import Session
+from .session import Row, Session, Statement
 from .state import TermRow
 
 FOREIGN = 1000
@@ -29,8 +29,11 @@ _UUID = f"(SELECT MAX(CAST(LEFT(VARIABLE_VALUE, 36) AS BINARY(36))) {_VARIABLE} 
 _IDS = f"SELECT t.PROCESSLIST_ID AS id {_DUMPS}"
 _IDENTITIES = f"""SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, t.PROCESSLIST_HOST AS host,
     {_UUID} AS uuid, {_ACKNOWLEDGES} AS acknowledges {_DUMPS}"""
-_ENDED = """SELECT SUM(COUNT_STAR) AS ended FROM performance_schema.events_statements_summary_global_by_event_name
+_ENDED = """SELECT COUNT_STAR AS ended FROM performance_schema.events_statements_summary_global_by_event_name
     WHERE EVENT_NAME IN ('statement/com/Binlog Dump', 'statement/com/Binlog Dump GTID')"""
+
+SURVEY: tuple[Statement, ...] = ((_IDS, ()), (_ENDED, ()))
+"""The statements for ``survey``, which can share a round trip with others."""
 
 COUNT_REPEATED = f"""SELECT COUNT(CONCAT({_UUID}, t.PROCESSLIST_HOST)) - COUNT(DISTINCT {_UUID}, t.PROCESSLIST_HOST)
     {_DUMPS} AND {_ACKNOWLEDGES}"""
@@ -77,21 +80,35 @@ def classify(term: Optional[TermRow], dumps: Iterable[DumpThread]) -> Acknowledg
     return Acknowledgers(len(acknowledging), len(members), foreign)
 
 
-def read(session: Session, known: tuple[DumpThread, ...] = (), *, within: float) -> tuple[DumpThread, ...]:
-    """Return the server's dump threads.
+@dataclasses.dataclass(frozen=True)
+class Survey:
+    """A server's dump threads, and how many had ended just afterwards, however short they were."""
 
-    :param known: the last result on this connection. A dump thread cannot change its variables.
+    dumps: tuple[DumpThread, ...] = ()
+    ended: int = 0
+
+
+def read(session: Session, *, within: float) -> tuple[DumpThread, ...]:
+    """Return the server's dump threads."""
+    return _parse(session.query(_IDENTITIES, within=within))
+
+
+def survey(session: Session, results: Sequence[list[Row]], last: Survey, *, within: float) -> Survey:
+    """Evaluate the results of ``SURVEY``, and identify the threads if they are not those of the last one.
+
+    :param last: from the same connection. A dump thread cannot change its variables.
     """
-    if known and {row["id"] for row in session.query(_IDS, within=within)} == {each.id for each in known}:
-        return known
+    (ids, ended), dumps = results, last.dumps
+    if {row["id"] for row in ids} != {each.id for each in dumps}:
+        rows, ended = session.batch([(_IDENTITIES, ()), (_ENDED, ())], within=within)
+        dumps = _parse(rows)
+    return Survey(dumps, sum(int(row["ended"]) for row in ended))
+
+
+def _parse(rows: Iterable[Row]) -> tuple[DumpThread, ...]:
     return tuple(
         DumpThread(
             row["id"], str(row["user"]), str(row["host"]), (row["uuid"] or "").lower(), bool(row["acknowledges"])
         )
-        for row in session.query(_IDENTITIES, within=within)
+        for row in rows
     )
-
-
-def count_ended(session: Session, *, within: float) -> int:
-    """Return how many dump threads have ended, however short they were."""
-    return int(session.one(_ENDED, within=within)["ended"] or 0)

@@ -235,18 +235,21 @@ def write_heartbeat(session: Session, term: int, *, within: float) -> None:
     session.execute(adapt_to_dialect(session, WRITE_HEARTBEAT, within=within), (term,), within=within)
 
 
-def write_keeper_heartbeat(session: Session, term: int, clients: int = 0, threads: int = 0, *, within: float) -> None:
+def write_keeper_heartbeat(
+    session: Session, term: int, clients: int = 0, threads: int = 0, *, within: float, then: Sequence[Statement] = ()
+) -> list[list[Row]]:
     """Commit the heartbeat row with ``gtid_purged``, or without it until the table is upgraded.
 
     :param clients: replaces the ``threads`` that the keeper has identified in MySQL's count of semi-sync replicas.
+    :param then: queries to run after the commit, in the same round trip. Their results are returned.
     """
     statement, values = adapt_to_dialect(session, WRITE_KEEPER_HEARTBEAT, within=within), (term, clients, threads)
     try:
-        session.execute(f"{statement}, purged = @@GLOBAL.gtid_purged", values, within=within)
+        return session.batch([(f"{statement}, purged = @@GLOBAL.gtid_purged", values), *then], within=within)[1:]
     except StatementFailed as error:
         if error.errno != ER.BAD_FIELD:
             raise
-        session.execute(statement, values, within=within)
+        return session.batch([(statement, values), *then], within=within)[1:]
 
 
 _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids, archive, detail)

@@ -31,13 +31,13 @@ class Primary:
 
     def connect(self):
         member = self.cluster.members()[0]
-        return Session.connect(member.name, member.host, member.port, self.cluster.login, within=20)
+        return Session.connect(member.name, member.host, member.port, self.cluster.login, within=20, batches=True)
 
     def clients(self):
         return self.server.value("clients FROM lossless_ha.heartbeat")
 
     def beat(self):
-        return self.guard.commit_heartbeat(self.session, 1, 0, within=120), self.clients()
+        return self.guard.commit_heartbeat(self.session, 1, 0, within=120)[1], self.clients()
 
     def counts(self, number):
         eventually(lambda: self.server.status("Rpl_semi_sync_source_clients") == str(number))
@@ -99,13 +99,14 @@ def client_between_two_scans_is_noticed(primary, replica):
     """It acknowledges a heartbeat alone, and leaves by itself."""
     write = schema.write_keeper_heartbeat
 
-    def with_a_visit(*arguments, within):
+    def with_a_visit(*arguments, within, then):
         with Reader(primary.login, SEMI_SYNC, acknowledges=True):
             primary.counts(1)
             write(*arguments, within=within)
             for each in dump_threads.read(primary.session, within=20):
                 primary.server.sql(f"KILL {each.id}")
         eventually(lambda: not dump_threads.read(primary.session, within=20))
+        return primary.session.batch(then, within=within)
 
     eventually(lambda: primary.beat() and len(dump_threads.read(primary.session, within=20)) == 1)
     replica.sql("STOP REPLICA IO_THREAD")
