@@ -14,7 +14,7 @@ from harness.manager import APPLICATION_HOST
 
 NAME, USER = "foreign_acknowledger", "drill_cdc"
 MUTANTS = {
-    "only_counts": Mutant(NAME, "ended", keeper.UNIT, "server/dump_threads.py", "term is None or not term.k", "True"),
+    "only_counts": Mutant(NAME, "ended", keeper.UNIT, "server/acknowledgers.py", "term is None or not term.k", "True"),
     "trusts_any_commit": Mutant(NAME, "released", keeper.UNIT, "keeper/heartbeat.py", "doubt(beat, previous)", "beat"),
 }
 _ENDED_WITHIN, _WITHIN = 2.0, 30.0

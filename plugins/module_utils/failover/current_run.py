@@ -11,8 +11,8 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..journal import END, TESTIMONY, Journal
 from ..refusal import Refusal
+from ..server.acknowledgers import DumpThread
 from ..server.applier_progress import ApplierActivity
-from ..server.dump_threads import DumpThread
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology.diagnose import Diagnosis, diagnose

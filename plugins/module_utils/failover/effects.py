@@ -21,10 +21,10 @@ from ..replication import facts, receivers, repoint, semi_sync
 from ..server import applier, client_sessions, dump_threads, event_states, read_only_deadlock, schema, xa
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
+from ..server.acknowledgers import DumpThread
 from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
 from ..server.disk_full import binlog_waits_for_space
-from ..server.dump_threads import DumpThread
 from ..server.executed import read_executed, wait_executed
 from ..server.locks import CATCH_UP_PREFIX, KEEP_EVERY, Locks
 from ..server.pool import in_background, in_parallel

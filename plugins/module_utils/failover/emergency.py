@@ -14,7 +14,7 @@ from typing import Optional, Sequence
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..refusal import Refusal
-from ..server import dump_threads
+from ..server import acknowledgers
 from ..server.state import OFF, Member, Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
@@ -269,7 +269,7 @@ def _query_primary(run: Run, start: Start) -> Optional[ServerState]:
     """Read the old primary's state, with its acknowledgers identified as in a heartbeat; None if it does not answer."""
     try:
         # First, so that the GTID set includes what a session has acknowledged that is gone by now.
-        found = dump_threads.classify(start.term, run.effects.dump_threads(start.old_primary))
+        found = acknowledgers.classify(start.term, run.effects.dump_threads(start.old_primary))
     except HaError:
         return None
     primary = run.effects.observe([start.old_primary]).by_uuid(start.old_primary_uuid)

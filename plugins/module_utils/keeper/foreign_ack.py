@@ -11,8 +11,9 @@ from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
 from ..housekeeping import config as housekeeping
-from ..server import client_sessions, dump_threads, schema
-from ..server.dump_threads import SURVEY, Acknowledgers, DumpThread, Survey
+from ..server import acknowledgers, client_sessions, dump_threads, schema
+from ..server.acknowledgers import Acknowledgers, DumpThread
+from ..server.dump_threads import SURVEY, Survey
 from ..server.keeper_report import Problem
 from ..server.session import Row, Session
 from ..server.state import TermRow
@@ -73,10 +74,10 @@ class AcknowledgerGuard:
         self, session: Session, term: Optional[TermRow], dumps: Sequence[DumpThread], within: float
     ) -> Acknowledgers:
         """Classify the dump threads, and end the foreign ones."""
-        found = dump_threads.classify(term, dumps)
+        found = acknowledgers.classify(term, dumps)
         if found.foreign:
             # A member is registered before it acknowledges, so a record that is read after its thread names it.
-            found = dump_threads.classify(_read_term(session, within), dumps)
+            found = acknowledgers.classify(_read_term(session, within), dumps)
         if found.foreign:
             with self._lock:
                 self._sightings = self._sightings.seen(found.foreign, self._clock())

@@ -7,7 +7,7 @@ import dataclasses
 import math
 from typing import Sequence
 
-from ..server.dump_threads import DumpThread
+from ..server.acknowledgers import DumpThread
 
 REMEMBERED = 150.0
 """Seconds for which a foreign session is reported, and another one counts as its return. MySQL retries after 60 s."""

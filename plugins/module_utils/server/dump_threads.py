@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Identify the binlog dump threads of a server, and tell its members' acknowledgements from foreign ones.
+"""Identify the binlog dump threads of a server.
 
 MySQL accepts acknowledgements from any session that has set a user variable before it requests the binlog. Replicas and
 witnesses also leave their UUID in one.
@@ -8,14 +8,10 @@ witnesses also leave their UUID in one.
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable, Optional, Sequence
+from typing import Iterable, Sequence
 
+from .acknowledgers import DumpThread
 from .session import Row, Session, Statement
-from .state import TermRow
-
-FOREIGN = 1000
-"""Added to a heartbeat's ``clients`` while a foreign session may acknowledge. That exceeds any n, so the proof of every
-release refuses it."""
 
 _DUMPS = "FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND IN ('Binlog Dump', 'Binlog Dump GTID')"
 # By thread ID: a scan of this table would lock every session in turn.
@@ -38,46 +34,6 @@ SURVEY: tuple[Statement, ...] = ((_IDS, ()), (_ENDED, ()))
 COUNT_REPEATED = f"""SELECT COUNT(CONCAT({_UUID}, t.PROCESSLIST_HOST)) - COUNT(DISTINCT {_UUID}, t.PROCESSLIST_HOST)
     {_DUMPS} AND {_ACKNOWLEDGES}"""
 """Select by how much MySQL's count of semi-sync replicas is too high, because some have just reconnected."""
-
-
-@dataclasses.dataclass(frozen=True)
-class DumpThread:
-    """``id``: of its connection. ``uuid``: as the client states it; empty if it states none."""
-
-    id: int
-    user: str
-    host: str
-    uuid: str
-    acknowledges: bool
-
-
-@dataclasses.dataclass(frozen=True)
-class Acknowledgers:
-    """The dump threads that acknowledge: how many there are, of how many ``members``, and those of no member."""
-
-    threads: int
-    members: int
-    foreign: tuple[DumpThread, ...] = ()
-
-    def clients(self, *, suspect: bool = False) -> int:
-        """Return the value for a heartbeat. ``suspect``: a foreign session matters although none is connected."""
-        return self.members + (FOREIGN if self.foreign or suspect else 0)
-
-    def correct(self, counted: int, *, suspect: bool = False) -> int:
-        """Return ``clients``, plus the sessions that are in MySQL's count but were not identified."""
-        return self.clients(suspect=suspect) + max(counted - self.threads, 0)
-
-
-def classify(term: Optional[TermRow], dumps: Iterable[DumpThread]) -> Acknowledgers:
-    """Compare the dump threads with the membership record. Without one that waits for replicas, count them. Pure."""
-    acknowledging = [each for each in dumps if each.acknowledges]
-    if term is None or not term.k:
-        return Acknowledgers(len(acknowledging), len(acknowledging))
-    names = {uuid.lower(): m.name for m in term.acknowledgers for uuid in (m.server_uuid, m.sidecar_uuid) if uuid}
-    # The copy of a member's host states the same UUID, and counts as one more.
-    members = {(names[each.uuid], each.host) for each in acknowledging if each.uuid in names}
-    foreign = tuple(each for each in acknowledging if each.uuid not in names)
-    return Acknowledgers(len(acknowledging), len(members), foreign)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -14,7 +14,8 @@ import json
 from typing import Any, Mapping, Optional, Sequence
 
 from ..mysql_errors import ER
-from .dump_threads import COUNT_REPEATED, FOREIGN
+from .acknowledgers import FOREIGN
+from .dump_threads import COUNT_REPEATED
 from .session import Row, Session, Statement, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 

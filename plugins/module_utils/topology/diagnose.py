@@ -13,7 +13,7 @@ from typing import Optional
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Reason
 from ..server import dialect, settings, stand_in
-from ..server.dump_threads import FOREIGN
+from ..server.acknowledgers import FOREIGN
 from ..server.settings import Drift
 from ..server.state import (
     CONNECTING,

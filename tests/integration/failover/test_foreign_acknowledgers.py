@@ -8,7 +8,7 @@ import pytest
 import test_witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import heartbeat
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.foreign_ack import AcknowledgerGuard
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import dump_threads, schema
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import acknowledgers, dump_threads, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from waiting import eventually
@@ -87,10 +87,10 @@ def client_is_ended(primary, variables):
         primary.counts(2)
         primary.server.sql("FLUSH LOCAL STATUS")
         schema.write_heartbeat(primary.session, 1, within=20)
-        assert primary.beat() == (False, dump_threads.FOREIGN + 1)
+        assert primary.beat() == (False, acknowledgers.FOREIGN + 1)
         eventually(lambda: client.durations)
     schema.write_heartbeat(primary.session, 1, within=20)
-    assert primary.clients() > dump_threads.FOREIGN, "only the keeper removes its mark"
+    assert primary.clients() > acknowledgers.FOREIGN, "only the keeper removes its mark"
     eventually(lambda: primary.beat() == (True, 1))
     assert primary.guard.problems[0].message.startswith("cdc@")
 

@@ -11,7 +11,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.foreign_a
     Sightings,
     missed_a_session,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import FOREIGN, DumpThread, classify
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowledgers import (
+    FOREIGN,
+    DumpThread,
+    classify,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, TermRow
 
 MEMBERS = (

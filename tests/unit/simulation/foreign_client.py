@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 import math
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import DumpThread
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowledgers import DumpThread
 
 SERVER_ID = 4242
 

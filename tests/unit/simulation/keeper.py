@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     replica,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import Restart
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import dump_threads
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import acknowledgers
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     OFF,
     Heartbeat,
@@ -119,10 +119,10 @@ class Keeper:
             world.replicate()
             self._collect_heartbeat()
 
-    def _scan(self) -> dump_threads.Acknowledgers:
+    def _scan(self) -> acknowledgers.Acknowledgers:
         """Identify the acknowledgers, and end a foreign one."""
         server, now = self._server, self._world.scheduler.now
-        found = dump_threads.classify(server.data.term, server.dump_threads)
+        found = acknowledgers.classify(server.data.term, server.dump_threads)
         self._sightings = self._sightings.seen(found.foreign, now)
         for each in found.foreign:
             if each.host in self._world.servers:

@@ -10,7 +10,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.relay_log_report import RelayLogReport
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import DumpThread
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowledgers import DumpThread
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     OFF,
     Heartbeat,

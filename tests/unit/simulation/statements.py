@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import semi_sync
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dump_threads import FOREIGN
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowledgers import FOREIGN
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, Rejoin, TermRow
 

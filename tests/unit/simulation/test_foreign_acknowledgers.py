@@ -7,7 +7,7 @@ import dataclasses
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import foreign_ack_plan, lease
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import dump_threads
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import acknowledgers
 
 from . import history, seams
 from .scenario import WITH_FOREIGN_CLIENTS, Fault
@@ -47,9 +47,9 @@ def test_queried_primary_without_a_keeper_shows_its_client():
 @pytest.mark.parametrize(
     ("change", "retry", "code"),
     [
-        ((dump_threads, "classify", lambda term, dumps, real=dump_threads.classify: real(None, dumps)), "", "lease"),
+        ((acknowledgers, "classify", lambda term, dumps, real=acknowledgers.classify: real(None, dumps)), "", "lease"),
         ((lease, "doubt", lambda beat, previous: beat), "0.6", "lease"),
-        ((dump_threads, "FOREIGN", 0), "0.6", "lost"),
+        ((acknowledgers, "FOREIGN", 0), "0.6", "lost"),
         ((foreign_ack_plan.Sightings, "expects_return", lambda self, now: False), "1.6", "lost"),
     ],
 )

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Tell the acknowledgements of a primary's members from foreign ones. Pure."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Iterable, Optional
+
+from .state import TermRow
+
+FOREIGN = 1000
+"""Added to a heartbeat's ``clients`` while a foreign session may acknowledge. That exceeds any n, so the proof of every
+release refuses it."""
+
+
+@dataclasses.dataclass(frozen=True)
+class DumpThread:
+    """``id``: of its connection. ``uuid``: as the client states it; empty if it states none."""
+
+    id: int
+    user: str
+    host: str
+    uuid: str
+    acknowledges: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class Acknowledgers:
+    """The dump threads that acknowledge: how many there are, of how many ``members``, and those of no member."""
+
+    threads: int
+    members: int
+    foreign: tuple[DumpThread, ...] = ()
+
+    def clients(self, *, suspect: bool = False) -> int:
+        """Return the value for a heartbeat. ``suspect``: a foreign session matters although none is connected."""
+        return self.members + (FOREIGN if self.foreign or suspect else 0)
+
+    def correct(self, counted: int, *, suspect: bool = False) -> int:
+        """Return ``clients``, plus the sessions that are in MySQL's count but were not identified."""
+        return self.clients(suspect=suspect) + max(counted - self.threads, 0)
+
+
+def classify(term: Optional[TermRow], dumps: Iterable[DumpThread]) -> Acknowledgers:
+    """Compare the dump threads with the membership record. Without one that waits for replicas, count them."""
+    acknowledging = [each for each in dumps if each.acknowledges]
+    if term is None or not term.k:
+        return Acknowledgers(len(acknowledging), len(acknowledging))
+    names = {uuid.lower(): m.name for m in term.acknowledgers for uuid in (m.server_uuid, m.sidecar_uuid) if uuid}
+    # The copy of a member's host states the same UUID, and counts as one more.
+    members = {(names[each.uuid], each.host) for each in acknowledging if each.uuid in names}
+    foreign = tuple(each for each in acknowledging if each.uuid not in names)
+    return Acknowledgers(len(acknowledging), len(members), foreign)
