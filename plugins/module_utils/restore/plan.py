@@ -146,10 +146,13 @@ def _first_possible(
 ) -> Union[RestorePlan, Refusal]:
     """Return the first plan without reasons against it, with the others as its fallbacks.
 
-    What this host lacks for a good backup is refused rather than avoided with a backup that failed verification.
+    What this host lacks for a good backup is refused rather than avoided with a backup that failed verification,
+    or with an unsigned one.
     """
     possible = [number for number, against in enumerate(reasons) if not against]
     if not possible or (failed_verification(fulls[possible[0]]) and not failed_verification(fulls[0])):
+        return Refusal(reasons[0])
+    if fulls[0].manifest.signature and not fulls[possible[0]].manifest.signature:
         return Refusal(reasons[0])
     return dataclasses.replace(plans[possible[0]], fallbacks=tuple(plans[number] for number in possible[1:]))
 

@@ -15,14 +15,23 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.keyring i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import increments, names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import RepositoryDownload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.copy import OffsiteCopy
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.download_plan import newest_backup
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.follow import BinlogUpload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.record import Record
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.remote_contents import Trust
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.authenticity import unauthenticated_parts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestorePlan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import (
+    REDO,
+    HostFacts,
+    RestorePlan,
+    RestoreSpec,
+    decide,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Moment, Newest
 
 from .fake_remote import Shelf, lies_in, small, written
 from .test_timeline_start import KEY, archived
@@ -101,6 +110,23 @@ def test_added_objects_are_reported_and_change_nothing(site):
     found = site.download()
     assert set(found["conflicts"]) == added and found["not_authenticated"] == [site.fulls[0].name]
     assert lies_in(site.new) == lies_in(site.here)
+
+
+def test_backdated_unsigned_backup_with_recent_transactions_never_precedes_a_signed_one(site):
+    last, at = site.world.files[-1].entry, site.fulls[1].started_at - 1
+    added = dataclasses.replace(site.fulls[0], name="20200101T000000Z-clone", files=(), data_size=0, finished_at=at)
+    site.add(
+        f"full/{added.name}/manifest.json", manifest.text(dataclasses.replace(added, gtids=last.previous | last.gtids))
+    )
+    site.add_lines(f"full/{manifest.proofs_of(added.name)}", '{"at": 9, "verdict": "pass"}', at=0)
+    assert added.name in site.download()["not_authenticated"]
+    for full in site.fulls:
+        (site.new / "full" / manifest.proofs_of(full.name)).unlink(missing_ok=True)
+    contents, host = read(Repository.open(str(site.new))), HostFacts("8.4.2", frozenset(), 1 << 50, True)
+    assert newest_backup(contents) == [site.fulls[-1].name]
+    for spec in map(RestoreSpec, (Newest(), Moment(last.last))):
+        assert decide(contents, spec, host).full.name == site.fulls[-1].name
+        assert isinstance(decide(contents, spec, dataclasses.replace(host, free=2 * REDO)), Refusal)
 
 
 def test_added_removals_hide_nothing_even_without_a_key(site):

@@ -9,7 +9,13 @@ import json
 import time
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import recalled, removal, retention
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import (
+    index,
+    index_file,
+    recalled,
+    removal,
+    retention,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import DAY, catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import survey, trial_download
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import ALL, RepositoryDownload
@@ -69,6 +75,16 @@ def test_recall_reaches_a_moment_just_before_a_backup_finished(lost):
     wanted = needs(lost.world.backups[1].full.manifest.finished_at - 1)
     recall(lost, wanted)
     assert wanted.suffices(read(lost.repository))
+
+
+def test_recalled_backup_outlasts_the_hold_if_a_rollback_depends_on_it(lost):
+    recall(lost, lost.after(0))
+    fork, last = lost.world.files[0].entry, lost.world.files[-1].entry
+    replaced = last.previous | last.gtids
+    timeline = index.Timeline(2, 1, fork.gtids, fork.last / 1e6, lost.world.now + 9, replaced=replaced)
+    index_file.append(lost.repository, [dataclasses.replace(timeline, discarded=replaced - fork.gtids)])
+    removal.remove(lost.repository, Policy(fulls=1), time.time() + recalled.HOLD)
+    assert served(lost)["timelines"][-1]["covered"] and lost.after(0).suffices(read(lost.repository))
 
 
 def test_search_gets_the_binlog_and_no_backup(lost):
