@@ -8,7 +8,13 @@ import types
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping.inspection_trigger import InspectionTrigger
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.startup import alternative, persisted, plan, unit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.startup import (
+    alternative,
+    persisted,
+    plan,
+    unchecked_starts,
+    unit,
+)
 
 OURS = (
     "--datadir=/data --read_only=ON --super_read_only=ON --skip_replica_start=ON --gtid_mode=ON --sync_binlog=1"
@@ -105,3 +111,22 @@ def test_idle_server_is_inspected_only_after_a_change_or_ten_minutes(tmp_path):
         trigger.poll(session, now)
         trigger.thread.join()
     assert runs == [0, 10, 100, 700]
+
+
+def test_only_binlogs_from_between_a_stop_and_a_start_are_unchecked(tmp_path):
+    def write(base, number):
+        (tmp_path / f"{base}.index").write_text(f"./{base}.{number:06d}\n")
+
+    def start():
+        unchecked_starts.record_start(str(tmp_path), f"{tmp_path}/ours", str(tmp_path))
+        return sorted(path.rpartition("/")[2] for path in unchecked_starts.files_since(0, "a", str(tmp_path)))
+
+    (tmp_path / "auto.cnf").write_text("[auto]\nserver-uuid=a\n")
+    assert not start()
+    write("ours", 3)
+    assert not start(), "a power loss records no stop"
+    unchecked_starts.record_stop(str(tmp_path))
+    write("ours", 5)
+    write("binlog", 1)
+    unchecked_starts.record_stop(str(tmp_path))
+    assert start() == ["binlog.000001", "ours.000004", "ours.000005"]
