@@ -14,7 +14,8 @@ def format_requests(requests: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _line(request: Mapping[str, Any]) -> str:
-    target = "/".join(filter(None, (request["cluster"], request["member"]))) or request["recovery"] or "all clusters"
+    names = (request["cluster"], request["recovery" if request["change"] == "ack" else "member"])
+    target = "/".join(filter(None, names)) or "all clusters"
     token = f" with the token {request['token']}" if request["token"] else ""
     # The client chooses the name, so it follows what the manager has observed.
     text = f"{request['peer']} over {request['via']}{token}: {request['change']} of {target} by {request['by']}"
