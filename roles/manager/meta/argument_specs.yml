@@ -94,7 +94,6 @@ argument_specs:
         description:
           - Tokens for changes, by the name of their holder, which the history records. Each has at least 16 characters.
         type: dict
-        no_log: true
       manager_https_address:
         description:
           - The address on which the same service listens with TLS, such as V(0.0.0.0). If empty, it does not.
