@@ -18,6 +18,7 @@ import pymysql
 
 SEMI_SYNC = "@rpl_semi_sync_replica = 1, @rpl_semi_sync_slave = 1"
 """As the libraries set it, without a UUID."""
+_ENCRYPTION_HEADER = 512
 _COM_BINLOG_DUMP, _MAGIC, _ROTATE_EVENT = 0x12, b"\xef", 4
 
 
@@ -27,9 +28,10 @@ def _read(config: Mapping[str, Any], note: Callable[[str], None]) -> None:
         checksums = "@master_binlog_checksum = 'CRC32', @source_binlog_checksum = 'CRC32'"
         cursor.execute(f"SET {', '.join((checksums, *config['variables']))}")
         cursor.execute("SHOW BINARY LOGS")
-        name, position, _encrypted = cursor.fetchall()[-1]
-    file = name.encode()
+        name, size, encrypted = cursor.fetchall()[-1]
+    file, position = name.encode(), size - (_ENCRYPTION_HEADER if encrypted == "Yes" else 0)
     connection._execute_command(_COM_BINLOG_DUMP, struct.pack("<IHI", position, 0, config["server_id"]) + file)
+    connection._read_packet()  # a refusal, or the name of the file
     note("reading")
     while len(header := connection._rfile.read(4)) == 4:
         packet = connection._rfile.read(int.from_bytes(header[:3], "little"))
