@@ -110,12 +110,16 @@ def _read_term(session: Session, within: float) -> Optional[TermRow]:
 
 
 def _end(session: Session, connection: int, within: float) -> str:
-    """Kill a connection, as the host's root user if necessary. Return why that failed, if it did."""
-    outcome = client_sessions.end(session, connection, within=within)
+    """End a dump thread, as the host's root user if necessary. Return why that failed, if it did.
+
+    The thread then closes its connection itself. KILL CONNECTION would close it while MySQL's ACK receiver reads from
+    it, which can make that thread spin until mysqld restarts, so that no commit returns (seen on 8.4.2 with TLS).
+    """
+    outcome = client_sessions.end(session, connection, within=within, only_statement=True)
     try:
         if outcome == client_sessions.REFUSED and (settings := housekeeping.load()):
             with contextlib.closing(settings.connect_as_root()) as root:
-                outcome = client_sessions.end(root, connection, within=within)
+                outcome = client_sessions.end(root, connection, within=within, only_statement=True)
     except HaError as error:
         return error.message
     return "its account has SYSTEM_USER" if outcome == client_sessions.REFUSED else ""

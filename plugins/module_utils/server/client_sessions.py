@@ -81,13 +81,14 @@ def long_transactions(session: Session, seconds: int, *, within: float) -> list[
     return processlist_query.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
 
 
-def end(session: Session, client: int, *, within: float) -> str:
+def end(session: Session, client: int, *, within: float, only_statement: bool = False) -> str:
     """Kill a session's connection, and its statement if that can be interrupted.
 
+    :param only_statement: leave the connection open.
     :returns: ``ENDED``, ``GONE`` or ``REFUSED``.
     """
     try:
-        session.execute(f"KILL CONNECTION {int(client)}", within=within)
+        session.execute(f"KILL {'QUERY' if only_statement else 'CONNECTION'} {int(client)}", within=within)
     except StatementFailed as error:
         if error.errno == ER.KILL_DENIED:
             return REFUSED

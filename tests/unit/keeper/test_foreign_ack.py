@@ -4,9 +4,10 @@
 from __future__ import annotations
 
 import dataclasses
+from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import lease
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import foreign_ack, lease
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.foreign_ack_plan import (
     Sightings,
     missed_a_session,
@@ -41,6 +42,12 @@ def test_second_session_counts_by_its_identity(second, clients):
     found = classify(TERM, [MEMBER, dataclasses.replace(MEMBER, id=2, **second)])
     assert found.correct(found.threads) == clients
     assert found.correct(found.threads + 1) == clients + 1
+
+
+def test_socket_is_not_closed_under_the_ack_receiver():
+    session = mock.Mock()
+    assert not foreign_ack._end(session, 7, 1.0)
+    session.execute.assert_called_once_with("KILL QUERY 7", within=1.0)
 
 
 def test_only_a_new_session_is_a_return():
