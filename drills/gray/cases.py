@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import time
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import JOURNAL_DIRECTORY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.locks import lock_name
@@ -169,9 +170,11 @@ def logins_fail(stage: Stage) -> None:
 def account_at_limit(stage: Stage) -> None:
     """Idle sessions keep the application's account at max_user_connections, which is a deliberate limit."""
     stage.write(connections=0)
-    for _session in range(_ACCOUNT_LIMIT):
-        stage.faults.enter_context(closing(obstacles.connect_as_application(stage.cluster, stage.old.name)))
+    # MySQL counts only the sessions that connect while there is a limit.
     _set_on_primary(stage, "max_user_connections", str(_ACCOUNT_LIMIT))
+    for _attempt in range(2 * _ACCOUNT_LIMIT):
+        with suppress(HaError):
+            stage.faults.enter_context(closing(obstacles.connect_as_application(stage.cluster, stage.old.name)))
     stage.expect_no_move()
     stage.expect_cause("max_user_connections")
 

@@ -41,7 +41,7 @@ _REFUSALS = ("Connection_errors_max_connections", "Connection_errors_internal", 
 _ABORTED = "Aborted_clients"
 """It rises when ``init_connect`` fails, and for harmless reasons, so it only prompts a detailed poll."""
 
-DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 5.0, 0.9
+DETAILS_EVERY, DETAILS_EVERY_IN_TROUBLE = 4.0, 0.9
 """Least seconds between two detailed polls."""
 
 _COLUMNS: tuple[tuple[str, str], ...] = (

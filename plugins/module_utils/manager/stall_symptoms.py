@@ -24,6 +24,8 @@ REFUSALS_APART = 5.0
 """Seconds without a refused connection after which the primary counts as accepting them again."""
 REPORT_DELAY = 5.0
 """The most seconds for which a fault in routing counts as having stopped writes before it was reported."""
+ERROR_DELAY = 1.0
+"""Seconds by which the first error of a client precedes the detailed poll that shows it, roughly."""
 ACTIVITY_VALID = 8.0
 """Seconds for which a sample of the primary's sessions is evidence."""
 KEEPER_DOWN = "its keeper is not running"
@@ -152,7 +154,8 @@ def _with_refusals(record: Record, last: Sample, sample: Sample) -> Record:
     commits = len(GtidSet.parse(sample.executed)) - sample.beat_sequence
     # A heartbeat can commit between the readings of the GTID set and of its row.
     if record.refusing_from == now or commits > record.client_commits + 1:
-        return dataclasses.replace(record, client_commits=commits, client_commit_at=now)
+        delay = ERROR_DELAY if record.refusing_from == now and sample.client_error else 0.0
+        return dataclasses.replace(record, client_commits=commits, client_commit_at=now - delay)
     return record
 
 
