@@ -30,6 +30,8 @@ from .facts import DUMP_THREADS
 from .situation import DesiredState, Situation, account_of, find_primary
 from .steps import Step
 
+_DUMP_ENDS_WITHIN = 0.5
+
 
 @dataclasses.dataclass(frozen=True)
 class ExecutionOptions:
@@ -182,15 +184,17 @@ class StepExecutor:
         """Lock replication accounts on the primary, and end their dump threads."""
         for account in accounts:
             self._lock(session, account, "LOCK")
-        prefix = self._desired.user_prefix
+        prefix, gently = self._desired.user_prefix, Deadline(_DUMP_ENDS_WITHIN)
 
         def ended() -> bool:
             """Kill the dump threads; return whether none was left. One that logged in earlier may start late."""
             rows = session.query(DUMP_THREADS, (prefix, prefix), within=self._options.statement)
             left = [int(row["id"]) for row in rows if row["user"] in accounts]
             for number in left:
+                # Closing its socket can hang MySQL's ACK receiver, so that is only for a thread that is stuck sending.
+                how = "CONNECTION" if gently.over else "QUERY"
                 try:
-                    session.execute(f"KILL {number}", within=self._options.statement)
+                    session.execute(f"KILL {how} {number}", within=self._options.statement)
                 except StatementFailed as error:
                     if error.errno != ER.NO_SUCH_THREAD:
                         raise
