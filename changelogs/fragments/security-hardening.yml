@@ -14,6 +14,7 @@ security_fixes:
     mysql_host_files - as root, it refuses an unprivileged user's link to a file of another user. A link in the keyring directory
     gave its target to ``mysql``.
   - restore_cluster - the backup host receives password hashes instead of the passwords of all accounts.
+  - The command ``mysql-ha`` and Router's health check no longer import Python files from the working directory.
   - manager - idle connections no longer cause status 503.
   - The group, rejoin, renewal and HAProxy units have bounded capabilities from their next start.
   - A host's fact ``os_family`` can no longer name a path on the controller, and results for the next AWX job contain no Jinja.

@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -210,6 +211,16 @@ def test_secrets_are_only_in_the_config_file() -> None:
         assert "canary" not in rendered(name, manager_token="canary")
 
 
+def test_cli_wrapper_imports_nothing_from_the_working_directory(tmp_path: Path) -> None:
+    (tmp_path / "argparse.py").write_text("raise SystemExit('imported')")
+    library = cli.__file__.partition("/ansible_collections/")[0]
+    script = rendered("mysql-ha.j2", manager_python=sys.executable).replace("/usr/lib/lossless-mysql-ha", library)
+    done = subprocess.run(
+        ["sh", "-c", script, "sh", "--help"], cwd=tmp_path, capture_output=True, text=True, check=True
+    )
+    assert done.stdout.startswith("usage: mysql-ha")
+
+
 def test_cli_wrapper_passes_all_arguments(tmp_path: Path) -> None:
     python = tmp_path / "python"
     python.write_text('#!/bin/sh\necho "$PYTHONPATH"\nfor one; do echo "[$one]"; done\n')
@@ -218,9 +229,9 @@ def test_cli_wrapper_passes_all_arguments(tmp_path: Path) -> None:
     wrapper.write_text(rendered("mysql-ha.j2", manager_python=str(python)))
     wrapper.chmod(0o755)
     message = subprocess.run([wrapper, "pause", "a b", "--reason", "x'y"], capture_output=True, text=True, check=True)
-    assert message.stdout.splitlines() == [
+    lines = message.stdout.splitlines()
+    assert [lines[0], *lines[4:]] == [
         "/usr/lib/lossless-mysql-ha",
-        "[-m]",
         f"[{cli.__name__}]",
         "[pause]",
         "[a b]",
