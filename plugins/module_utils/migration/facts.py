@@ -13,10 +13,10 @@ from ..housekeeping.facts import BYPASS_FENCING
 from ..server import keyring, schema
 from ..server.deadline import StallTimeout
 from ..server.dialect import version_tuple
-from ..server.local import normal
 from ..server.read import ACTIVE_PLUGINS, read_log
 from ..server.session import Session, StatementFailed
 from ..server.session_variables import statement as reset_session
+from ..server.settings import normal
 from ..server.state import MIGRATION_CHANNEL
 from ..server.table_list import SYSTEM, UNFIT_TABLES
 from ..sql_text import identifier

@@ -24,7 +24,9 @@ def test_unreachable_backup_host_of_a_healthy_group_needs_attention(monkeypatch)
     monkeypatch.setattr(groups, "entry", lambda *_given: {**healthy, "updated_at": time.time()})
     monkeypatch.setattr(groups, "Backups", functools.partial(backups.Backups, ask=ask))
     monkeypatch.setattr(groups, "POLL_INTERVAL", 0.01)
-    monitored = groups.Groups(mock.Mock(**{"last.return_value": None}), mock.Mock(), lambda _line: None)
+    monitored = groups.Groups(
+        mock.Mock(**{"last.return_value": None, "pause_of.return_value": None}), mock.Mock(), lambda _line: None
+    )
     monitored.configure([ClusterConfig("ledger", (), None, None, backups=BackupHost("https://backup1:8308", "token"))])
     deadline = time.monotonic() + 10
     while not ((found := monitored.status()["ledger"]).get("backups") or {}).get("trouble"):

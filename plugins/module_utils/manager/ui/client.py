@@ -89,7 +89,7 @@ class Client:
             if host and parts.scheme == "http":
                 if self.ca_file:
                     message = f"--ca-file was given, but {self.url} would not use TLS"
-                    raise HaError("url_invalid", message, next_step="Use --url https://host:port.")
+                    raise HaError("url_invalid", message, next_step="Give --url the manager's HTTPS address.")
                 return http.client.HTTPConnection(host, parts.port, timeout=self.timeout), prefix
         except ValueError:
             pass  # non-numeric port: reported below
