@@ -126,7 +126,7 @@ format: venv ## format the Python code and apply the linter's safe fixes
 docs: venv ## build the manual and the reference as a static site: build/docs/index.html
 	$(VENV)/pip install -qq -r docs/site/requirements.txt
 	rm -rf build/docs build/docs-source && install -d -m 0700 build/docs-source/reference
-	git ls-files '*.md' docs/images extensions roles changelogs plugins COPYING LICENSES | grep -v '^\.' | xargs cp --parents -t build/docs-source
+	git ls-files '*.md' docs/images extensions roles changelogs plugins 'tests/*.py' COPYING LICENSES | grep -v '^\.' | xargs cp --parents -t build/docs-source
 	cp docs/site/index.rst build/docs-source/
 	$(VENV)/antsibull-docs --config-file docs/site/antsibull.cfg collection --use-current --squash-hierarchy --fail-on-error --dest-dir build/docs-source/reference lossless.mysql_ha
 	$(VENV)/sphinx-build -q -W -c docs/site -d build/docs-source/.trees build/docs-source build/docs
