@@ -41,7 +41,9 @@ def idle_connections(cluster: Cluster, count: int) -> Iterator[None]:
             stack.callback(hosts.sql, name, f"SET GLOBAL max_connections = {limit}")
             socket = f"/proc/{hosts.pid(name)}/root{hosts.run(name, 'realpath', path)}"
             for _each in range(count):
-                stack.enter_context(pymysql.connect(unix_socket=socket, user=_ACCOUNT.split("@")[0], ssl_disabled=True))
+                stack.enter_context(
+                    pymysql.connect(unix_socket=socket, user=_ACCOUNT.partition("@")[0], ssl_disabled=True)
+                )
         yield
 
 

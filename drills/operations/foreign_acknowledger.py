@@ -30,7 +30,7 @@ def _clients(stage: Stage, retry: float | None) -> Iterator[bool]:
     )
     hosts.run(primary, "sh", "-c", "trap 'rm /var/tmp/cdc.sql' EXIT; mysql </var/tmp/cdc.sql")
     access, prefix = stage.cluster.access, hosts.network_of(APPLICATION_HOST)
-    source = next(each for each in access.members if each.name == primary)
+    (source,) = (each for each in access.members if each.name == primary)
     login = {"host": source.host, "port": source.replication_port, "user": USER, "password": password}
     login["ssl_ca"] = access.ca
     stage.sql(replicas[-1], "STOP REPLICA IO_THREAD")

@@ -32,7 +32,7 @@ import re
 import shutil
 import stat
 import tempfile
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any, Iterator, Mapping, Optional
 
 from ..durable_file import sync_directory
@@ -645,8 +645,8 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
 @contextmanager
 def _new_file(path: str, key: Optional[Key] = None) -> Iterator[Any]:
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
-    with os.fdopen(descriptor, "wb") as file, log_file.writing(file, key) as stream:
-        yield stream
+    with os.fdopen(descriptor, "wb") as file, ExitStack() as stack:
+        yield stack.enter_context(log_file.writing(file, key))
 
 
 def _description(candidate: Candidate) -> bytes:
