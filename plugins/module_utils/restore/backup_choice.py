@@ -27,16 +27,17 @@ def suits_donor(full: FullBackup) -> bool:
     return full.manifest.method in PHYSICAL and failed_verification(full) is None
 
 
-def by_preference(fulls: Sequence[FullBackup]) -> list[FullBackup]:
+def by_preference(fulls: Sequence[FullBackup], *, has_key: bool = True) -> list[FullBackup]:
     """Sort the best first: the newest, with a bonus for verified ones.
 
     Unsigned ones, whose times and results anyone could have written, follow. Those that failed verification come last.
+    Without a key, no signed backup can be verified or read, so a signature earns nothing.
     """
     return sorted(
         fulls,
         key=lambda full: (
             failed_verification(full) is not None,
-            not full.manifest.signature,
+            has_key and not full.manifest.signature,
             -full.manifest.finished_at - (0.0 if full.proven_at is None else VERIFIED_BONUS),
             _FASTEST.index(full.manifest.method),
         ),

@@ -126,7 +126,7 @@ def decide(
     candidates = [full for full in candidates if not without & full.manifest.gtids] or candidates
     if isinstance(spec.target, Newest):
         candidates = reaching_furthest(candidates, stream, received)
-    ordered = by_preference(candidates)
+    ordered = by_preference(candidates, has_key=host.has_key)
     plans = [
         RestorePlan(
             full.manifest,
@@ -138,21 +138,22 @@ def decide(
         )
         for full in ordered
     ]
-    return _first_possible(ordered, plans, [tuple(_refusal_reasons(plan, contents, spec, host)) for plan in plans])
+    reasons = [tuple(_refusal_reasons(plan, contents, spec, host)) for plan in plans]
+    return _first_possible(ordered, plans, reasons, host.has_key)
 
 
 def _first_possible(
-    fulls: Sequence[FullBackup], plans: Sequence[RestorePlan], reasons: Sequence[tuple[Reason, ...]]
+    fulls: Sequence[FullBackup], plans: Sequence[RestorePlan], reasons: Sequence[tuple[Reason, ...]], has_key: bool
 ) -> Union[RestorePlan, Refusal]:
     """Return the first plan without reasons against it, with the others as its fallbacks.
 
     What this host lacks for a good backup is refused rather than avoided with a backup that failed verification,
-    or with an unsigned one.
+    or, if it has a key, with an unsigned one.
     """
     possible = [number for number, against in enumerate(reasons) if not against]
     if not possible or (failed_verification(fulls[possible[0]]) and not failed_verification(fulls[0])):
         return Refusal(reasons[0])
-    if fulls[0].manifest.signature and not fulls[possible[0]].manifest.signature:
+    if has_key and fulls[0].manifest.signature and not fulls[possible[0]].manifest.signature:
         return Refusal(reasons[0])
     return dataclasses.replace(plans[possible[0]], fallbacks=tuple(plans[number] for number in possible[1:]))
 
