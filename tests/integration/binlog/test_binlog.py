@@ -113,8 +113,7 @@ def host() -> Iterator[Host]:
         server.sh(
             f"mkdir -p {package_directory} /data/mysql; chown mysql /data/mysql; touch {package_directory}/__init__.py"
         )
-        for part in ("errors.py", "gtid.py", "binlog"):
-            docker("cp", str(CHECKOUT / "plugins" / "module_utils" / part), f"{name}:{package_directory}/{part}")
+        docker("cp", f"{CHECKOUT}/plugins/module_utils/.", f"{name}:{package_directory}")
         server.sh(f"cat >/tmp/my.cnf <<'E'\n{CONFIG}E\nchmod 644 /tmp/my.cnf\ncat >/tmp/read.py <<'E'\n{READER}E\n")
         server.sh(f"cat >/tmp/assassin.py <<'E'\n{KILL_ON_WRITE}E\n")
         server.sh("mysqld --defaults-file=/tmp/my.cnf --initialize-insecure")
