@@ -212,10 +212,10 @@ def _dump_threads(session: Connection, sql: str, values: Values) -> Rows:
     return [{"id": dump.number, "user": dump.user} for dump in session.server.dumps.values()]
 
 
-@_statement(r"^KILL \d+$", changes=True)
+@_statement(r"^KILL (QUERY |CONNECTION )?\d+$", changes=True)
 def _kill(session: Connection, sql: str, values: Values) -> None:
     server = session.server
-    server.dumps = {name: dump for name, dump in server.dumps.items() if dump.number != int(sql.split()[1])}
+    server.dumps = {name: dump for name, dump in server.dumps.items() if dump.number != int(sql.split()[-1])}
 
 
 @_statement(r"^WITNESS STATUS")
