@@ -1,13 +1,76 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Format sizes and durations for messages, pages and terminals. An unknown value becomes ``-``. Pure."""
+"""Parse and format sizes and durations. An unknown value is formatted as ``-``. Pure."""
 
 from __future__ import annotations
 
-from typing import Any
+import re
+from typing import Any, Optional
 
 from .coerce import real
 
 _COARSE_UNITS = ((86400, "d"), (3600, "h"), (60, "min"))
+_MICROSECONDS = {
+    name: length
+    for names, length in (
+        ("us \u03bcs usec microsecond microseconds", 1),
+        ("ms msec millisecond milliseconds", 1000),
+        ("s sec secs second seconds", 10**6),
+        ("m min mins minute minutes", 60 * 10**6),
+        ("h hr hrs hour hours", 3600 * 10**6),
+        ("d day days", 86400 * 10**6),
+        ("w week weeks", 7 * 86400 * 10**6),
+    )
+    for name in names.split()
+}
+_BYTES = {
+    **dict.fromkeys(("b", "byte", "bytes"), 1),
+    **{prefix + end: 1 << 10 * power for power, prefix in enumerate("kmgtp", 1) for end in ("", "i", "b", "ib")},
+}
+_QUANTITY = re.compile(r"([0-9]{1,20}(?:\.[0-9]*)?|\.[0-9]+)\s*([^\W\d_]+)\s*")
+
+
+def parse_duration(value: Any, unit: str = "s") -> Optional[float]:
+    """Convert ``90``, ``500ms``, ``2 s``, ``1h30m`` or ``7 days`` to a number of ``unit``; anything else to None.
+
+    A number without a unit is in ``unit``. What could mean months is not read as minutes: ``6M``, and ``6m`` for days.
+    """
+    number = _plain_number(value)
+    if number is not None or not isinstance(value, str):
+        return number
+    parts = _QUANTITY.findall(value)
+    if not parts or _QUANTITY.sub("", value).strip():
+        return None
+    months = ("M", "m") if _MICROSECONDS[unit] >= _MICROSECONDS["d"] else ("M",)
+    if any(name in months or name.casefold() not in _MICROSECONDS for _count, name in parts):
+        return None
+    lengths = [_MICROSECONDS[name.casefold()] for _count, name in parts]
+    if lengths != sorted(set(lengths), reverse=True):
+        return None
+    return round(sum(float(part[0]) * length for part, length in zip(parts, lengths)), 3) / _MICROSECONDS[unit]
+
+
+def parse_size(value: Any, unit: str = "B") -> Optional[float]:
+    """Convert ``512``, ``10G`` or ``1.5 GiB`` to a number of ``unit``; anything else to None.
+
+    A number without a unit is in ``unit``. As in MySQL and Ansible, ``G`` and ``GB`` are powers of 1024.
+    """
+    number = _plain_number(value)
+    if number is not None or not isinstance(value, str):
+        return number
+    found = _QUANTITY.fullmatch(value.strip())
+    # Ansible reads Mb as megabits.
+    if found is None or found[2].lower() not in _BYTES or re.fullmatch("[A-Z]b", found[2]):
+        return None
+    return float(found[1]) * _BYTES[found[2].lower()] / _BYTES[unit.lower()]
+
+
+def _plain_number(value: Any) -> Optional[float]:
+    """Return a finite number that is not negative, also from text, or None."""
+    try:
+        number = real(float(value) if isinstance(value, str) else value)
+    except ValueError:
+        return None
+    return None if number is None or number < 0 else number
 
 
 def format_size(size: Any) -> str:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Formatting of sizes and durations."""
+"""Parsing and formatting of sizes and durations."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.units import (
     format_duration,
     format_milliseconds,
     format_size,
+    parse_duration,
+    parse_size,
 )
 
 
@@ -58,3 +60,23 @@ def test_milliseconds_keep_their_precision() -> None:
 @pytest.mark.parametrize("value", [None, "7", True, float("nan"), float("inf")])
 def test_unknown_value_is_a_dash(value: Any) -> None:
     assert format_size(value) == format_duration(value) == format_milliseconds(value) == "-"
+
+
+def test_duration_is_converted_to_the_unit_of_the_setting() -> None:
+    seconds = {"2s": 2, " 2\u00a0S ": 2, "900": 900, 0.5: 0.5, "100ms": 0.1, "10m": 600, "1h 30min": 5400, "1.1h": 3960}
+    assert {text: parse_duration(text) for text in seconds} == seconds
+    assert [parse_duration(text, "d") for text in (7, "7d", "1 week", "168h")] == [7] * 4
+
+
+def test_size_is_converted_to_the_unit_of_the_setting() -> None:
+    assert {parse_size(text, "MiB") for text in (10240, "10240", "10G", "10gb", "10 GiB", "10Gi")} == {10240}
+    assert parse_size("1.5k") == 1536
+
+
+def test_ambiguous_or_invalid_quantity_is_not_guessed() -> None:
+    invalid = [None, True, [], "", "nan", float("inf"), 10**400, -1, "4:00"]
+    for value in (*invalid, "-1s", "1,5h", "1h30", "1 000s", "1m1h", "6M", "1y", "10G", "1.2.3s", "s"):
+        assert parse_duration(value) is None, value
+    assert parse_duration("6m", "d") is None
+    for value in (*invalid, "-1G", "1,5G", "100Mb", "100Mbit", "2s", "60%"):
+        assert parse_size(value) is None, value

@@ -4,21 +4,18 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 import urllib.parse
 from typing import Optional
 
 from .. import prometheus
 from ..errors import HaError
 from ..http_service import Reply, Request, as_json, failure
+from ..units import parse_duration
 from .health import Status, check_health, check_primary, check_replica, replica_lag
 
 METHODS = ("GET", "HEAD", "OPTIONS")
 _PRIMARY = ("/", "/primary", "/read-write", "/leader")
 PATHS = (*_PRIMARY, "/replica", "/read-only", "/health", "/metrics")
-
-_DURATION = re.compile(r"([0-9]{1,9}(?:\.[0-9]{1,9})?) ?(ms|s|m|min|h)?", re.IGNORECASE)
-_UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0}
 
 
 def answer(request: Request, status: Status, now: float) -> Reply:
@@ -67,14 +64,14 @@ def parse_lag(query: str) -> Optional[float]:
     parameters = urllib.parse.parse_qsl(query, keep_blank_values=True)
     if not parameters:
         return None
-    match = _DURATION.fullmatch(parameters[0][1])
-    if match is None or [name for name, _value in parameters] != ["lag"]:
+    seconds = parse_duration(parameters[0][1].lower())
+    if seconds is None or [name for name, _value in parameters] != ["lag"]:
         raise HaError(
             "request_invalid",
             "the only parameter is lag, and it is a duration, not a size in bytes",
             next_step="Write it like lag=5, lag=5s, lag=500ms or lag=2m.",
         )
-    return float(match[1]) * _UNITS[(match[2] or "s").lower()]
+    return seconds
 
 
 def _metrics(status: Status, now: float) -> str:

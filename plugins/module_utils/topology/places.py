@@ -4,16 +4,15 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 from typing import Any, Iterable, Mapping, Optional, Protocol, Sequence
 
 from ..errors import HaError
+from ..units import parse_duration
 
 HOST, ZONE, CITY = "host", "zone", "city"
 DISTANCES = ("within a host", "within a zone", "between zones", "between cities")
 """How far apart two servers can be, nearest first."""
 
-_MILLISECONDS = {"": 1.0, "ms": 1.0, "s": 1000.0, "us": 0.001, "\u03bcs": 0.001}
 _LONGEST_MS = 60_000.0
 
 
@@ -67,11 +66,8 @@ def distance(one: Located, other: Located) -> int:
 
 def parse_milliseconds(value: Any) -> Optional[float]:
     """Convert ``25``, ``25ms``, ``25 ms``, ``0.025 s`` or ``300us`` to milliseconds. Return None for anything else."""
-    found = re.fullmatch(r"([0-9]+(?:\.[0-9]*)?|\.[0-9]+)\s*(\w*)", fold(str(value)))
-    if found is None or found.group(2) not in _MILLISECONDS:
-        return None
-    milliseconds = round(float(found.group(1)) * _MILLISECONDS[found.group(2)], 3)
-    return milliseconds if milliseconds <= _LONGEST_MS else None
+    milliseconds = parse_duration(value, "ms")
+    return round(milliseconds, 3) if milliseconds is not None and milliseconds <= _LONGEST_MS else None
 
 
 @dataclasses.dataclass(frozen=True)

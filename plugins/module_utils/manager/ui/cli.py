@@ -16,6 +16,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TextIO
 
 from ...coerce import mapping, real, sequence, utc
 from ...errors import HaError
+from ...units import parse_duration
 from ..layout import plan_cluster
 from . import backup_status, client, formatting, lag_status, request_table, severity, terminal
 
@@ -48,10 +49,10 @@ No operation skips a transaction.
 
 def _duration(text: str) -> float:
     """Convert ``90``, ``90s``, ``15m``, ``2h`` or ``1d`` to seconds."""
-    found = re.fullmatch(r"([0-9]{1,6})([smhd]?)", text)
-    if found is None or int(found.group(1)) == 0:
+    seconds = parse_duration(text)
+    if not seconds or seconds >= 10**6 * 86400:
         raise argparse.ArgumentTypeError(f"{text!r}: expected a duration such as 30s, 15m, 2h or 1d")
-    return float(found.group(1)) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[found.group(2)]
+    return seconds
 
 
 def _positive(text: str) -> int:
@@ -61,9 +62,10 @@ def _positive(text: str) -> int:
 
 
 def _seconds(text: str) -> float:
-    if not re.fullmatch(r"[0-9]{1,5}(\.[0-9]+)?", text) or float(text) <= 0:
+    seconds = parse_duration(text)
+    if not seconds or seconds >= 100_000:
         raise argparse.ArgumentTypeError(f"{text!r}: expected a number of seconds greater than 0")
-    return float(text)
+    return seconds
 
 
 def parser() -> argparse.ArgumentParser:
