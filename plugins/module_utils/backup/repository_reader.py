@@ -108,9 +108,14 @@ class Reader:
             return Offsite(0.0, trouble=f"the status of the off-site copy cannot be read: {error}")
 
     def _report(self, *parts: str) -> Optional[dict[str, Any]]:
-        with contextlib.suppress(OSError, ValueError, TypeError), open(self._path(*parts), "rb") as file:
-            return dict(json.load(file))
-        return None
+        """Read an optional report. An unreadable one gets a verdict that says so, because it may hold a failure."""
+        try:
+            with open(self._path(*parts), "rb") as file:
+                return dict(json.load(file))
+        except FileNotFoundError:
+            return None
+        except (OSError, ValueError, TypeError) as error:
+            return {"verdict": f"{os.path.join(*parts)} cannot be read: {error}"}
 
     # --- the archived binlog -----------------------------------------------------------------------------------------
     def _index(self) -> tuple[index.Entry, ...]:

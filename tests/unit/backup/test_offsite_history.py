@@ -155,3 +155,10 @@ def test_long_term_backups_survive_nightly_retention_across_a_new_year_without_t
     assert len(world.files) == 2 and catalogue(world.contents, 2, world.now).promise.state == "kept"
     assert plan.standalone.isdisjoint(full.name for full in rotation.without_outlived(world.contents))
     assert not retention.plan(world.contents, policy, world.now + 3000 * DAY).fulls
+
+
+def test_an_unreadable_verification_result_is_reported(lost):
+    assert not backup_status.failed_verifications(served(lost))
+    (lost.old / "full/offsite-verification.json").write_text('{"verdict": "fa')
+    (found,) = backup_status.failed_verifications(served(lost))
+    assert "offsite-verification.json cannot be read" in found["verdict"]
