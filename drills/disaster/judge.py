@@ -201,11 +201,13 @@ def events(running: Mapping[str, Collection[str]], primary: str, enabled: Collec
 
 
 def accounts(before: Collection[str], after: Mapping[str, Collection[str]]) -> Check:
+    # A restored cluster keeps this account on purpose (docs/security.md).
+    expected = {*before, "lossless_local@localhost"}
     wrong = [
         f"{name} has {account}"
         for name, found in after.items()
         for account in sorted(found)
-        if account not in before or account.startswith("lossless_restore@")
+        if account not in expected or account.startswith("lossless_restore@")
     ]
     return check("accounts", wrong, "no new account", seen=bool(before and after))
 

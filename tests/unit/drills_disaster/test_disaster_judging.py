@@ -100,6 +100,7 @@ def test_events_run_on_the_primary_only():
 
 def test_no_account_is_left_even_by_an_earlier_restore():
     assert judge.accounts(["app@%"], {"db1": ["app@%"]})["holds"]
+    assert judge.accounts(["app@%"], {"db1": ["app@%", "lossless_local@localhost"]})["holds"]
     assert not judge.accounts(["app@%"], {"db1": ["app@%", "seed@%"]})["holds"]
     assert not judge.accounts(["lossless_restore@localhost"], {"db1": ["lossless_restore@localhost"]})["holds"]
 
