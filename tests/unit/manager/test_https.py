@@ -8,6 +8,7 @@ import io
 import json
 import os
 import socket
+import time
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
@@ -23,8 +24,8 @@ from .ui_samples import FakeApi
 TOKENS = {"anna": "canary-0123456789a", "awx": "canary-0123456789b"}
 
 
-def issue(path):
-    key = ("-newkey", "ed25519", "-nodes", "-keyout", path / "key")
+def issue(path, days=30):
+    key = ("-newkey", "ed25519", "-nodes", "-keyout", path / "key", "-days", days)
     openssl.run("req", "-x509", *key, "-out", path / "cert", "-subj", "/CN=a", "-addext", "subjectAltName=IP:127.0.0.1")
     return Https("127.0.0.1", 0, f"{path}/cert", f"{path}/key")
 
@@ -86,6 +87,20 @@ def test_a_renewed_certificate_is_served_and_a_damaged_one_is_not(running, tmp_p
     assert running.client().get("api", "status") and "cannot load the certificate" in running.log[-1][1]
     with pytest.raises(HaError, match="cannot load the certificate"):
         certificate.check_listener(https)
+
+
+def test_the_metrics_have_the_expiry_of_the_certificate_in_use(running, tmp_path):
+    def days_left():
+        lines = running.ask("GET", "/metrics")[2].decode().splitlines()
+        dates = [float(line.split()[-1]) for line in lines if 'certificate="manager"' in line]
+        return {round((date - time.time()) / 86400) for date in dates}
+
+    assert days_left() == {30}
+    issue(tmp_path, days=60)
+    assert days_left() == {60}
+    issue(tmp_path, days=90)
+    (tmp_path / "key").write_text("torn")
+    assert days_left() == {60}
 
 
 def test_idle_connections_keep_no_client_out(running):

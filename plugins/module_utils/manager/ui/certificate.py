@@ -6,7 +6,10 @@ from __future__ import annotations
 import os
 import socket
 import ssl
+from pathlib import Path
+from typing import Optional
 
+from ... import openssl
 from ...errors import HaError
 from ...http_service import LogFunction, listen_error, resolve
 from ...service_log import ERROR
@@ -54,7 +57,13 @@ class Certificate:
         self._log = log
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._seen: list[tuple[int, int]] = []
+        self._expiry: Optional[float] = None
         self._refresh()
+
+    def expiry(self) -> Optional[float]:
+        """Return when the certificate that the next client would get expires, or None if none has been loaded."""
+        self._refresh()
+        return self._expiry
 
     def wrap_socket(self, sock: socket.socket, *, server_side: bool, do_handshake_on_connect: bool) -> ssl.SSLSocket:
         self._refresh()
@@ -66,7 +75,8 @@ class Certificate:
             self._seen = stamps
             try:
                 self._context = _load_context(self._https)
-            except HaError as error:
+                self._expiry = openssl.expiry(Path(self._https.certificate).read_text("ascii", "ignore"))
+            except (HaError, OSError) as error:
                 self._log(ERROR, f"HTTPS: {error}")
 
 

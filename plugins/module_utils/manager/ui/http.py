@@ -120,8 +120,16 @@ def serve(
     :raises HaError: ``listen_failed``.
     """
     server, requests = Server(log), RequestLog(state_directory)
+    certificate = Certificate(https, log) if https else None
     shared = routes.Context(
-        api, token, False, log, routes.Explainer(api, EXPLAIN_CACHE_S), tokens=tokens or {}, requests=requests
+        api,
+        token,
+        False,
+        log,
+        routes.Explainer(api, EXPLAIN_CACHE_S),
+        tokens=tokens or {},
+        requests=requests,
+        https_expiry=certificate.expiry if certificate else None,
     )
     try:
         if socket_path:
@@ -129,7 +137,7 @@ def serve(
         if address:
             server.port = server.listen_tcp(shared, address, port, read_s)
         if https:
-            server.https_port = server.listen_tcp(shared, https.address, https.port, read_s, Certificate(https, log))
+            server.https_port = server.listen_tcp(shared, https.address, https.port, read_s, certificate)
     except HaError:
         server.close()
         raise

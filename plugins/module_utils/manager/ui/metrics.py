@@ -18,16 +18,24 @@ Family = tuple[str, str, str, Iterable[Sample]]
 """Name, type, help, samples."""
 
 
-def render(status: member_status.Fields, recoveries: Sequence[member_status.Fields], now: float) -> str:
+def render(
+    status: member_status.Fields,
+    recoveries: Sequence[member_status.Fields],
+    now: float,
+    https_expiry: Optional[float] = None,
+) -> str:
     """Render the response to ``GET /metrics`` from ``status()``, ``recoveries()`` and the current time."""
-    return "".join(family(*each) for each in _families(status, recoveries, now))
+    return "".join(family(*each) for each in _families(status, recoveries, now, https_expiry))
 
 
-def _families(status: member_status.Fields, recoveries: Sequence[member_status.Fields], now: float) -> Iterator[Family]:
+def _families(
+    status: member_status.Fields, recoveries: Sequence[member_status.Fields], now: float, https_expiry: Optional[float]
+) -> Iterator[Family]:
     yield from _manager(status, now)
     rows = severity.rows(status, now)
     yield from _clusters(rows, now)
     yield from _members(rows)
+    yield _certificates(rows, str(mapping(status.get("manager")).get("host") or ""), https_expiry)
     yield from _backups(rows, now)
     yield from _recoveries(rows, recoveries)
 
@@ -223,16 +231,6 @@ def _members(rows: Sequence[severity.Row]) -> Iterator[Family]:
         [(labels, _number(member.get("conntrack_ratio"))) for labels, member, _primary in every],
     )
     yield (
-        "mysql_ha_certificate_expiry_time_seconds",
-        "gauge",
-        "When the certificate of a server, its CA, a witness or a Router expires, since the epoch.",
-        [
-            ((*labels, ("certificate", name)), _number(at))
-            for labels, member, _primary in every
-            for name, at in mapping(member.get("certificates")).items()
-        ],
-    )
-    yield (
         "mysql_ha_member_lag_seconds",
         "gauge",
         "Replication lag, beyond any configured replication delay.",
@@ -273,6 +271,25 @@ def _replicas(rows: Sequence[severity.Row]) -> Iterator[tuple[Labels, member_sta
         for name, member in member_status.members(row.cluster):
             if name != row.cluster.get("primary") and member_status.is_reachable(member):
                 yield (("cluster", row.name), ("member", name)), member, row.cluster
+
+
+def _certificates(rows: Sequence[severity.Row], manager_host: str, https_expiry: Optional[float]) -> Family:
+    found = [
+        (row, host, name, at)
+        for row in rows
+        for host, member in member_status.members(row.cluster)
+        for name, at in mapping(member.get("certificates")).items()
+    ]
+    found += [(row, manager_host, "manager", https_expiry) for row in rows]
+    return (
+        "mysql_ha_certificate_expiry_time_seconds",
+        "gauge",
+        "When the certificate of a server, its CA, a witness, a Router or the manager expires, since the epoch.",
+        [
+            ((*_cluster_labels(row), ("member", host), ("certificate", name)), _number(at))
+            for row, host, name, at in found
+        ],
+    )
 
 
 def _backups(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:

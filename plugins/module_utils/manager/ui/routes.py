@@ -79,6 +79,7 @@ class Context:
         make the monitoring loop wait for all of them; serialized, they delay it only once.
     :param tokens: the named tokens, by name.
     :param via: the listener, for the record in ``requests``.
+    :param https_expiry: returns when the certificate of the TLS listener expires.
     """
 
     api: Api
@@ -90,6 +91,7 @@ class Context:
     tokens: Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)
     requests: RequestLog = dataclasses.field(default_factory=RequestLog)
     via: str = "http"
+    https_expiry: Optional[Callable[[], Optional[float]]] = None
 
 
 Query = Mapping[str, str]
@@ -289,8 +291,9 @@ def _check(front: Context, names: Sequence[str], _query: Query, _now: float) -> 
 
 
 def _metrics(front: Context, _names: Sequence[str], _query: Query, now: float) -> Reply:
+    expiry = front.https_expiry() if front.https_expiry else None
     with front.turn:
-        text = metrics.render(front.api.status(), front.api.recoveries("", HISTORY_LIMIT), now)
+        text = metrics.render(front.api.status(), front.api.recoveries("", HISTORY_LIMIT), now, expiry)
     return Reply(200, CONTENT_TYPE, text.encode())
 
 
