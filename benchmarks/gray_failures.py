@@ -7,9 +7,12 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import detection
+
 from benchmarks import false_failover, idle_cpu
 from benchmarks.figures import Series
 from benchmarks.manager_failover import ISOLATED, Kind, Outages
+from benchmarks.proof_cost import WRITER
 from benchmarks.result import Result
 from drills import large
 from drills.core.checks import passed
@@ -52,9 +55,12 @@ def lost_host(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     """Set the lowest failure timeout with ``site``, lose the primary's host, and restore the default."""
     kind = Kind(LOST_HOST, (ISOLATED, "host_gone"), "s", None, LOST_HOST_TARGET)
     playbooks = Playbooks(WORK / NAME, None, mysql_ha_manager_hosts="mysql_control")
+    # The repair between two samples must keep the shorter replication heartbeat.
+    login = replace(cluster.access.replication, heartbeat_period=detection.derive(LOWEST_FAILURE_TIMEOUT).heartbeat)
+    tuned = Cluster(replace(cluster.access, replication=login), cluster.hosts)
     try:
         playbooks.run("site", mysql_ha_failure_timeout=LOWEST_FAILURE_TIMEOUT)
-        outages = Outages(cluster, runs, [kind])
+        outages = Outages(tuned, runs, [kind], **WRITER)
         for _run in range(runs):
             outages.take(kind)
         yield from outages.results()

@@ -211,6 +211,7 @@ class Cluster:
                 expendable=expendable,
                 user_prefix=reach.replication.user_prefix,
                 ca=reach.replication.ca,
+                heartbeat_period=reach.replication.heartbeat_period,
                 sidecar_port=witness.DEFAULT_PORT,
             ),
             ExecutionOptions(reach.replication.password, reach.clone, restart=120.0),
