@@ -12,7 +12,6 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import detection
 from benchmarks import false_failover, idle_cpu
 from benchmarks.figures import Series
 from benchmarks.manager_failover import ISOLATED, Kind, Outages
-from benchmarks.proof_cost import WRITER
 from benchmarks.result import Result
 from drills import large
 from drills.core.checks import passed
@@ -33,6 +32,8 @@ NAME, STALLS, LOST_HOST, HEAVY_WORK = "gray_failures", "gray_stalls", "gray_lost
 RUNS = 3
 LOWEST_FAILURE_TIMEOUT, LOST_HOST_TARGET = 0.8, 1.5
 MINUTES, QUICK_MINUTES, QUICK_MEGABYTES = 30.0, 0.3, 16
+_CLIENTS = {"connections": 1, "fresh_connections": 4, "pause_ms": 100}
+"""Some are between two requests at the fault. The others wait for a TCP retransmission, whatever the cluster does."""
 _SCHEDULE = {"name": "clone", "method": "clone", "on_calendar": "2099-01-01 00:00:00"}
 _BACKUP_UNIT = "lossless-mysql-ha-full@clone"
 
@@ -60,7 +61,7 @@ def lost_host(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     tuned = Cluster(replace(cluster.access, replication=login), cluster.hosts)
     try:
         playbooks.run("site", mysql_ha_failure_timeout=LOWEST_FAILURE_TIMEOUT)
-        outages = Outages(tuned, runs, [kind], **WRITER)
+        outages = Outages(tuned, runs, [kind], **_CLIENTS)
         for _run in range(runs):
             outages.take(kind)
         yield from outages.results()
