@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import resource
+import secrets
 from collections.abc import Iterator
 
 import pymysql
@@ -27,6 +28,7 @@ NAME, BASELINE = "acknowledger_cost", "02e7e171"
 RUNS, IDLE = 3, 2000
 SECONDS, QUICK_SECONDS = 3.0, 1.5
 _ACCOUNT = "bench_idle@localhost"
+_PASSWORD = f"Aa1-{secrets.token_hex(16)}"
 
 
 @contextlib.contextmanager
@@ -42,7 +44,9 @@ def idle_connections(cluster: Cluster, count: int) -> Iterator[None]:
             socket = f"/proc/{hosts.pid(name)}/root{hosts.run(name, 'realpath', path)}"
             for _each in range(count):
                 stack.enter_context(
-                    pymysql.connect(unix_socket=socket, user=_ACCOUNT.partition("@")[0], ssl_disabled=True)
+                    pymysql.connect(
+                        unix_socket=socket, user=_ACCOUNT.partition("@")[0], password=_PASSWORD, ssl_disabled=True
+                    )
                 )
         yield
 
@@ -55,7 +59,8 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     version, kill, running, releases = cluster.primary().version, KINDS[0], "", (BASELINE, CURRENT)
     outages = {(release, idle): Outages(cluster, runs, [kill], **WRITER) for release in releases for idle in (0, IDLE)}
     rates: dict[tuple[str, int], list[float]] = {key: [] for key in outages}
-    cluster.hosts.sql(cluster.primary().name, f"CREATE USER IF NOT EXISTS {_ACCOUNT}")
+    create = f"DROP USER IF EXISTS {_ACCOUNT}; CREATE USER {_ACCOUNT} IDENTIFIED BY '{_PASSWORD}'"
+    cluster.hosts.sql(cluster.primary().name, create)
     with baseline.installed(cluster, BASELINE), Watch() as watch:
         for _number, (release, idle) in alternating(list(outages), runs):
             if release != running:
