@@ -104,6 +104,8 @@ class ManagedVip:
         self.probes_due: list[float] = []
         self.announcements_due: list[float] = []
         self.not_before = -math.inf
+        self.expires_at = math.inf
+        """The earliest time at which its kernel lifetime can end."""
         self.errors: dict[str, str] = {}
         """By operation. Each ends when that operation succeeds, or is no longer needed."""
 
@@ -331,10 +333,12 @@ class Loop:
             if not taking and not self._env.kernel.has(watched.vip):
                 self._on_removed(watched)
                 return
-            lifetime = lease.kernel_lifetime(self._env.clock(), evidence_at, self._timing)
+            now = self._env.clock()
+            lifetime = lease.kernel_lifetime(now, evidence_at, self._timing)
             # Mark it as held before the call, so that it is released later even if the call fails.
             watched.update(held=True, renewed_from=evidence_at)
             self._env.kernel.present(watched.vip, lifetime)
+            watched.expires_at = now + lifetime
         except HaError as error:
             self._failed(watched, _ASSIGN, error, facts.now)
             if taking:
@@ -361,11 +365,10 @@ class Loop:
         self._env.log(INFO, f"{watched.vip} taken on {watched.vip.interface}: {decision.text}")
 
     def _on_removed(self, watched: ManagedVip) -> None:
-        decision = lease.Decision(
-            lease.RELEASE,
-            "removed_by_others",
-            f"another process removed it from {watched.vip.interface} (`ip addr del`?)",
-        )
+        cause = f"another process removed it from {watched.vip.interface} (`ip addr del`?)"
+        if self._env.clock() >= watched.expires_at:
+            cause = "the kernel removed it, because the keeper renewed it too late (is the host overloaded?)"
+        decision = lease.Decision(lease.RELEASE, "removed_by_others", cause)
         watched.update(held=False, probe=None, rival_at=None, rival="", conflict_since=None)
         watched.since = self._env.wall()
         self._changed(watched, decision)

@@ -267,6 +267,14 @@ def test_failed_removal_is_retried_on_every_tick(host: Host) -> None:
     assert not host.has_it
 
 
+def test_vip_that_expired_is_not_blamed_on_another_process(host: Host) -> None:
+    host.run(1.0)
+    host.now = host.expires + 0.1
+    host.run(0.7)
+    assert host.has_it
+    assert ["renewed it too late" in line for line in host.journal if "is missing" in line] == [True]
+
+
 def test_vip_removed_by_another_process_is_probed_and_taken_again(host: Host) -> None:
     host.run(1.0)
     host.expires = -math.inf
