@@ -108,7 +108,7 @@ def _commit_large(cluster: Cluster, writer: Writer, megabytes: int) -> None:
     prefix = cluster.hosts.network_of(APPLICATION_HOST)
     client = large.LargeTransactions(cluster.access, writer.program.directory, prefix, megabytes)
     try:
-        findings = client.go(Large("acknowledged", within=900), writer.program.lines_file)
+        findings = client.go(Large("acknowledged", within=MINUTES * 60), writer.program.lines_file)
         if list(client.outcomes().values()) != [("acknowledged", megabytes)]:
             raise HarnessError(f"the large transaction was not acknowledged: {findings}")
     finally:
