@@ -217,6 +217,42 @@ def connections_full(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]
     return [equal("stayed", (cluster.primary()[0], limit), (primary, "0"))]
 
 
+def donors_full(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
+    """Clients fill all members after one has joined, but before it has reached a donor."""
+    primary, name, hosts = cluster.primary()[0], cluster.secondaries()[0], cluster.hosts
+    donors = [each.name for each in cluster.access.members if each.name != name]
+    with contextlib.ExitStack() as stack:
+
+        def change(host: str, variable: str, value: str) -> None:
+            before = hosts.sql(host, f"SELECT @@GLOBAL.{variable}; SET GLOBAL {variable} = {value}")
+            stack.callback(hosts.sql, host, f"SET GLOBAL {variable} = {before if before.isdigit() else repr(before)}")
+
+        hosts.run(name, "systemctl", "stop", _SERVICE)
+        stack.callback(hosts.run, name, "systemctl", "start", _SERVICE)
+        hosts.sql(name, "STOP GROUP_REPLICATION")
+        wait_for_more_writes(writer)
+        # Until the servers are full, the donors reject the compression that the member asks for.
+        change(name, "replica_compressed_protocol", "OFF")
+        for option, value in (("compression_algorithms", "'zstd'"), ("reconnect_interval", "5"), ("retry_count", "99")):
+            change(name, f"group_replication_recovery_{option}", value)
+        for donor in donors:
+            change(donor, "protocol_compression_algorithms", "'zlib,uncompressed'")
+        sessions = [stack.enter_context(contextlib.closing(_connect_as_admin(cluster, donor))) for donor in donors]
+        hosts.sql(name, "START GROUP_REPLICATION")
+        with _connection_storm(cluster):
+            _until_reported(cluster, "Too many connections")
+            for session in sessions:
+                session.execute("SET GLOBAL protocol_compression_algorithms = DEFAULT", within=WITHIN)
+            _until(cluster, f"{name} recovers", lambda found: all(row.state == "ONLINE" for row in found.rows))
+    limit = hosts.sql(primary, "SELECT @@GLOBAL.max_user_connections")
+    return [equal("stayed", (cluster.primary()[0], limit), (primary, "0"))]
+
+
+def _connect_as_admin(cluster: InnoDBCluster, name: str) -> Session:
+    member = next(each for each in cluster.access.members if each.name == name)
+    return Session.connect(name, member.host, member.port, cluster.access.group, within=WITHIN)
+
+
 def schemas_dropped(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
     """Drop the collection's schema, and then the metadata. The repair is the two steps of site that matter here."""
     _end_cooldown(cluster)
@@ -236,7 +272,7 @@ CASES: Mapping[str, Case] = {
     "routers_cut_off": _moves_after("cut", {"peer": APPLICATION_HOST, "direction": "both"}),
     **{
         each.__name__: each
-        for each in (unlisted_cause, locked, through_the_manager, secondary_disk_hung, connections_full)
+        for each in (unlisted_cause, locked, through_the_manager, secondary_disk_hung, connections_full, donors_full)
     },
     "disk_slow": _moves_after("disk_slow"),
     "schemas_dropped": schemas_dropped,

@@ -19,6 +19,7 @@ from ..errors import HaError
 from ..flow_control.poller import Poller
 from ..housekeeping.audit import Audit
 from ..housekeeping.facts import directories, router_certificates
+from ..mysql_errors import ER
 from ..server import event_states
 from ..server.pool import Pool
 from ..server.session import Session
@@ -42,9 +43,11 @@ from .departure import UNLIMITED, Departure
 from .desired_state import RECOVERED, DesiredState
 from .run import converge
 from .stall_watch import StallWatch
-from .state import OFFLINE, ONLINE, PREFIX, SINGLE_PRIMARY, Node, ServiceReport, Snapshot
+from .state import OFFLINE, ONLINE, PREFIX, RECOVERING, SINGLE_PRIMARY, Node, ServiceReport, Snapshot
 from .sync_record import SyncRecord
 
+_DONOR_IS_FULL = f"""SELECT 1 FROM performance_schema.replication_connection_status
+    WHERE CHANNEL_NAME = '{read.RECOVERY}' AND SERVICE_STATE <> 'ON' AND LAST_ERROR_NUMBER = {ER.CON_COUNT:d}"""
 _WITHIN = 2.0
 """Timeout in seconds for a poll, and for a statement that must not hold up the next one."""
 _PRIMARY_POLL = 2.0
@@ -172,10 +175,21 @@ class Agent:
         name, own = self._config.name, self._last
         scarce = connection_reserve.is_held() or (own and own.free_connections < connection_reserve.NEEDED)
         refused = self._refused or self._heartbeats.refused
-        if refused or (scarce and notices.read(self._peers, [name], notices.JOINING, within=_WITHIN)):
+        if refused or (scarce and self._is_member_connecting()):
             return connection_reserve.hold(self._peers.session(name), within=_WITHIN)
         connection_reserve.release(lambda: self._peers.session(name))
         return False
+
+    def _is_member_connecting(self) -> bool:
+        """Return whether a join is announced, or MySQL is retrying one because the donors were full."""
+        name, own = self._config.name, self._last
+        if notices.read(self._peers, [name], notices.JOINING, within=_WITHIN):
+            return True
+        if not (own and own.state == ONLINE and any(peer.state == RECOVERING for peer in own.view)):
+            return False
+        others = [each.name for each in self._config.cluster.members if each.name != name]
+        answers = self._peers.on_each(others, lambda peer: peer.query(_DONOR_IS_FULL, within=_WITHIN), within=_WITHIN)
+        return any(isinstance(rows, list) and rows for rows in answers.values())
 
     def _note(self, topic: str, problem: str) -> None:
         """Report a problem, or its end. It is logged once, even if its cause alternates between a few errors."""

@@ -2,7 +2,7 @@
 """Makes room for a joining member, or for the group service itself, on a server whose connections are used up.
 
 Members talk over the client port, where MySQL reserves nothing for them. Raising ``max_connections`` alone would feed
-the clients that are waiting, so for these seconds each account may also open only a few more connections. No session is
+the clients that are waiting, so for that time each account may also open only a few more connections. No session is
 ended. Only the member's own service does this, because its unit restores both values if it dies.
 """
 

@@ -141,3 +141,23 @@ def test_unproven_restart_outlasts_a_failed_step_and_the_service(monkeypatch, tm
     assert ("db3 had sync_binlog=0" in report_of_a_new_service().unproven_restart) == reported
     monkeypatch.setattr(unproven_restart, "REPORTED_FOR", 0)
     assert not report_of_a_new_service().unproven_restart
+
+
+@pytest.mark.parametrize(
+    ("state", "answer", "free", "held"),
+    [
+        ("RECOVERING", [{"1": 1}], 0, True),
+        ("RECOVERING", [{"1": 1}], 100, False),
+        ("RECOVERING", [], 0, False),
+        ("RECOVERING", HaError("deadline_exceeded", "no response"), 0, False),
+        ("ONLINE", [{"1": 1}], 0, False),
+    ],
+)
+def test_full_donor_makes_room_for_a_refused_member_without_a_notice(monkeypatch, state, answer, free, held):
+    monkeypatch.setattr(agent.notices, "read", lambda *_asked, within: set())
+    monkeypatch.setattr(agent.connection_reserve, "hold", lambda _session, within: True)
+    cluster = Cluster("ledger", (), mock.Mock())
+    service = agent.Agent(agent.Config(cluster, "db1", effects.ExecutionOptions(""), cluster.login, "mysql", 0), print)
+    service._peers = mock.Mock(on_each=lambda *_asked, within: {"db2": answer})
+    service._last = node(1, view={1: "ONLINE", 2: state}, free_connections=free)
+    assert service._reserve_connections() == held
