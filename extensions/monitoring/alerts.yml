@@ -92,7 +92,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.cluster }}: the {{ $labels.certificate }} certificate on {{ $labels.member }} expires within two days"
-          runbook: "Run site now. Afterwards clients cannot connect, and no failover is possible."
+          runbook: "Run site now. Once it expires, clients cannot connect; if it is a server's or the CA's, no failover is possible."
           section: "docs/certificates.md#when-a-certificate-expires"
       - alert: DiskSpaceLow
         expr: mysql_ha_member_disk_free_ratio < 0.1 or mysql_ha_backup_disk_free_ratio < 0.1
