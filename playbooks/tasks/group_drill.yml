@@ -45,7 +45,7 @@
       lossless.mysql_ha.mysql_topology_info:
       register: drill_after
       until: drill_after.primary not in [none, drill_old]
-      retries: "{{ drill_patience }}"
+      retries: "{{ lookup('lossless.mysql_ha.value', 'drill_patience') }}"
       delay: 1
 
     - name: Wait for the new primary to acknowledge writes
@@ -72,7 +72,7 @@
   lossless.mysql_ha.mysql_topology_info:
   register: drill_final
   until: drill_final.verdict == 'group_ok'
-  retries: "{{ drill_patience }}"
+  retries: "{{ lookup('lossless.mysql_ha.value', 'drill_patience') }}"
   delay: 1
 
 - name: Check every member for the acknowledged transactions

@@ -1,6 +1,5 @@
 ---
-# The per-run arguments of each playbook. The AWX surveys are generated from them; docs/variables.md lists all
-# variables.
+# The per-run arguments of each playbook, for AWX. Generated from plugins/plugin_utils/schema.yml.
 argument_specs:
   site:
     short_description: Deploy or converge the cluster
@@ -38,7 +37,9 @@ argument_specs:
       mysql_ha_lower_k:
         description: Whether to lower k when too few semi-sync replicas remain
         type: str
-        choices: [never, to_remaining]
+        choices:
+          - never
+          - to_remaining
   continue_alone:
     short_description: Continue in one of two cities
     options:
@@ -63,7 +64,10 @@ argument_specs:
       mysql_ha_way:
         description: The rejoin method
         type: str
-        choices: [auto, rewind, clone]
+        choices:
+          - auto
+          - rewind
+          - clone
       mysql_ha_given_up:
         description: Transactions that you accept as lost (a GTID set)
         type: str
@@ -77,7 +81,9 @@ argument_specs:
       mysql_ha_seed:
         description: The source of its data
         type: str
-        choices: [clone, backup]
+        choices:
+          - clone
+          - backup
       mysql_ha_donor:
         description: The clone donor; leave empty to select one automatically
         type: str
@@ -95,7 +101,9 @@ argument_specs:
       mysql_ha_seed:
         description: The source of its data
         type: str
-        choices: [clone, backup]
+        choices:
+          - clone
+          - backup
       mysql_ha_donor:
         description: The clone donor; leave empty to select one automatically
         type: str
@@ -133,8 +141,11 @@ argument_specs:
       mysql_ha_ca_step:
         description: The step
         type: str
+        choices:
+          - trust
+          - switch
+          - finish
         required: true
-        choices: [trust, switch, finish]
   change_passwords:
     short_description: Rotate the passwords to those in the credential
     options: {}
@@ -165,7 +176,9 @@ argument_specs:
       mysql_ha_restore_state:
         description: absent removes the restored copy
         type: str
-        choices: [present, absent]
+        choices:
+          - present
+          - absent
   migrate_in:
     short_description: Migrate a server outside the inventory into the cluster
     options:
@@ -212,7 +225,12 @@ argument_specs:
       mysql_ha_recover_action:
         description: What to do with the restored table
         type: str
-        choices: [compare, merge, swap, export, discard]
+        choices:
+          - compare
+          - merge
+          - swap
+          - export
+          - discard
   recover_schema:
     short_description: Restore a schema into a staging schema on the primary
     options:
@@ -229,7 +247,12 @@ argument_specs:
       mysql_ha_recover_action:
         description: What to do with the restored schema
         type: str
-        choices: [compare, merge, swap, export, discard]
+        choices:
+          - compare
+          - merge
+          - swap
+          - export
+          - discard
   restore_verification:
     short_description: Restore a backup and compare it with the primary
     options:
@@ -251,8 +274,11 @@ argument_specs:
       drill_scenario:
         description: The fault to inject
         type: str
+        choices:
+          - switchover
+          - primary_crash
+          - primary_hang
         required: true
-        choices: [switchover, primary_crash, primary_hang]
   innodb_cluster:
     short_description: Deploy or change an InnoDB Cluster
     options:
@@ -290,8 +316,11 @@ argument_specs:
       drill_scenario:
         description: The fault to inject
         type: str
+        choices:
+          - switchover
+          - primary_crash
+          - primary_hang
         required: true
-        choices: [switchover, primary_crash, primary_hang]
   dissolve_cluster:
     short_description: Convert an InnoDB Cluster back to semi-sync replication
     options: {}

@@ -15,7 +15,7 @@ migration_semi_sync:
   witnesses: "{{ query('lossless.mysql_ha.members', witnesses=true) }}"
   witness_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port') }}"
   survive: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_survive') }}"
-  connect_retry: "{{ replication_connect_retry | default(1) | int }}"
+  connect_retry: "{{ lookup('lossless.mysql_ha.value', 'replication_connect_retry') if replication_connect_retry is defined else 1 }}"
 
 migration_summary:
   - "{{ migration_last.writes }} Point the applications to the cluster, which has every transaction of the source."

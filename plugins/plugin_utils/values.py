@@ -13,6 +13,7 @@ import datetime
 import ipaddress
 import math
 import re
+from functools import partial
 from typing import Any, Callable, Mapping
 
 import yaml
@@ -21,6 +22,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ..module_utils import detection
 from ..module_utils.refusal import is_operator_name
 from ..module_utils.topology.places import parse_milliseconds
+from ..module_utils.units import parse_duration, parse_size
 
 Parser = Callable[[Any], Any]
 
@@ -95,7 +97,7 @@ def operator_name(value: Any) -> str:
     """Parse the name of the operator who takes responsibility for a decision."""
     found = "" if isinstance(value, bool) else text(value)
     if not is_operator_name(found):
-        raise InvalidValue("the name of the operator who makes this decision")
+        raise InvalidValue("the name of the operator who makes this decision: your own, not a placeholder")
     return found
 
 
@@ -136,21 +138,90 @@ def decimal(value: Any) -> float:
     return found
 
 
-def seconds(value: Any) -> float:
-    """Parse a non-negative number of seconds, which may be fractional."""
-    expected = "a number of seconds, such as 15 or 0.5"
+def fraction(value: Any) -> float:
+    """Parse a share of a whole, also as a percentage. A bare 60 is refused."""
+    expected = "above 0 and at most 1, such as 0.6, or a percentage such as 60%"
+    written = str(value).strip()
     try:
-        found = decimal(value)
+        found = decimal(written[:-1]) / 100 if written.endswith("%") else decimal(value)
     except InvalidValue as error:
         raise InvalidValue(expected) from error
-    if found < 0:
+    if not 0 < found <= 1:
         raise InvalidValue(expected)
     return found
 
 
+def seconds(value: Any) -> float:
+    """Parse a duration into seconds, which may be fractional."""
+    found = parse_duration(value)
+    if found is None:
+        raise InvalidValue("a number of seconds, or a duration such as 500ms, 15s or 2h")
+    return found
+
+
+def duration(value: Any) -> float:
+    """Parse seconds for a file or a command line, in which 5 must not become 5.0."""
+    found = seconds(value)
+    return int(found) if found.is_integer() else found
+
+
+def days(value: Any) -> float:
+    found = parse_duration(value, "d")
+    if found is None:
+        raise InvalidValue("a number of days, or a duration such as 36h or 7d")
+    return found
+
+
+def _whole(convert: Parser, unit: str, examples: str, least: int = 0, most: int | None = None) -> Parser:
+    """Return a parser for a quantity that is whole in its unit. It refuses what it would have to round."""
+    limits = f" from {least} to {most}" if most is not None else f", at least {least}" if least else ""
+
+    def kind(value: Any) -> int:
+        found = convert(value)
+        if found is None or not math.isclose(found, round(found)) or not least <= found <= (most or math.inf):
+            raise InvalidValue(f"a whole number of {unit}{limits}; it may have a unit, as in {examples}")
+        return int(round(found))
+
+    return kind
+
+
+whole_milliseconds = partial(_whole, partial(parse_duration, unit="ms"), "milliseconds", "500ms or 4s")
+whole_seconds = partial(_whole, parse_duration, "seconds", "90s, 4h or 7d")
+whole_days = partial(_whole, partial(parse_duration, unit="d"), "days", "90d")
+mebibytes = partial(_whole, partial(parse_size, unit="MiB"), "MiB", "512M or 10G")
+
+
+def bandwidth(value: Any) -> int:
+    """Parse a rate into MiB/s."""
+    size = value.strip().removesuffix("/s") if isinstance(value, str) else value
+    return int(_whole(partial(parse_size, unit="MiB"), "MiB/s", "50M or 1GiB/s")(size))
+
+
+def mysql_size(value: Any) -> str:
+    """Parse a size for an option file. A notation that mysqld reads is kept, and any other becomes bytes."""
+    if re.fullmatch(r"[0-9]+[KMGTkmgt]?", str(value).strip()):
+        return str(value).strip()
+    found = parse_size(value)
+    if found is None:
+        raise InvalidValue("a size such as 512M or 1.5G")
+    return str(round(found))
+
+
+def _is_off(value: Any) -> bool:
+    return str(value).strip().lower() in ("off", "no", "false")
+
+
 def seconds_or_off(value: Any) -> float:
     """Parse a time limit that 0, or a word such as off, disables."""
-    return 0.0 if str(value).strip().lower() in ("off", "no", "false") else seconds(value)
+    return 0.0 if _is_off(value) else seconds(value)
+
+
+def port_or_off(value: Any) -> int:
+    """Parse the port of a service that 0, or a word such as off, disables."""
+    try:
+        return 0 if _is_off(value) else int(number(0, 65535)(value))
+    except InvalidValue as error:
+        raise InvalidValue(f"{error}, or off") from error
 
 
 def write_stall(value: Any) -> float:
@@ -177,7 +248,7 @@ def milliseconds(value: Any) -> float:
 
 def one_of(*choices: str) -> Parser:
     def kind(value: Any) -> str:
-        found = value.strip().lower() if isinstance(value, str) else value
+        found = str(value).strip().lower() if isinstance(value, (str, float)) else value
         if found not in choices:
             raise InvalidValue(" or ".join([", ".join(choices[:-1]), choices[-1]]) if choices[1:] else choices[0])
         return str(found)

@@ -336,7 +336,7 @@ def _internal_variables() -> set[str]:
 
 def used_variables() -> dict[str, set[str]]:
     found: dict[str, set[str]] = {}
-    for path in (*_yaml_and_templates(), *PLUGINS.glob("lookup/*.py"), *PLUGINS.glob("plugin_utils/*.py")):
+    for path in (*_yaml_and_templates(), *PLUGINS.glob("lookup/*.py"), *PLUGINS.glob("plugin_utils/*.*")):
         for name in _VARIABLE.findall(re.sub(r"\btags: \[\w+\]", "", path.read_text(encoding="utf-8"))):
             found.setdefault(name, set()).add(str(path.relative_to(ROOT)))
     return {name: files for name, files in found.items() if name not in _NO_VARIABLE}

@@ -22,7 +22,7 @@ backup_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directo
 backup_compress: true
 backup_key_file: ""
 backup_promise_days: 15
-backup_keep_days: "{{ backup_promise_days }}"
+backup_keep_days: "{{ lookup('lossless.mysql_ha.value', 'backup_promise_days') }}"
 backup_keep_fulls: 2
 backup_keep_weekly: 0
 backup_keep_monthly: 0

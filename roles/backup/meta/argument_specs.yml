@@ -82,11 +82,13 @@ argument_specs:
       backup_promise_days:
         description:
           - The point-in-time recovery (PITR) window, in days. Every second in it must be restorable.
-        type: float
+          - It may have a unit, as in V(7d).
+        type: raw
       backup_keep_days:
         description:
           - The retention period, in days. Everything needed to restore to a point in it is kept.
-        type: float
+          - It may have a unit, as in V(7d).
+        type: raw
       backup_keep_fulls:
         description:
           - The minimum number of recent full backups to keep.
@@ -185,12 +187,14 @@ argument_specs:
         description:
           - The bandwidth limit for off-site copies, in MiB/s. V(0) for no limit. It applies to the binlog and to the
             full backups separately.
-        type: int
+          - It may have a unit, as in V(50MiB/s).
+        type: raw
       backup_offsite_rpo:
         description:
           - The limit of the off-site RPO in seconds, at least 10. The binlog, including its open file, is uploaded five
             times within it, and an alert fires when it is exceeded. V(0) copies only closed files, on the schedule.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
       backup_offsite_verification_on_calendar:
         description:
           - When the newest backup is downloaded, restored from the off-site copy alone and compared with the live

@@ -11,7 +11,8 @@
       backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') }}"
       timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int }}"
     __backup_request: >-
-      {{ __backup_from | combine({'bandwidth': backup_offsite_bandwidth | int, 'download': __backup_target | combine(__backup_download),
+      {{ __backup_from | combine({'bandwidth': lookup('lossless.mysql_ha.value', 'backup_offsite_bandwidth') | int,
+                                  'download': __backup_target | combine(__backup_download),
          'public_keys': __backup_trusted.public_keys | default({}), 'accept_partial': backup_offsite_accept_partial | bool}) }}
     __backup_program:
       - env

@@ -34,8 +34,8 @@
 - name: Off-site | Start or stop the continuous copy of the binlog
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-offsite-binlog.service
-    state: "{{ __backup_running if backup_offsite_rpo | int else 'stopped' }}"
-    enabled: "{{ backup_offsite_rpo | int != 0 }}"
+    state: "{{ __backup_running if lookup('lossless.mysql_ha.value', 'backup_offsite_rpo') | int else 'stopped' }}"
+    enabled: "{{ lookup('lossless.mysql_ha.value', 'backup_offsite_rpo') | int != 0 }}"
   vars:
     __backup_running: "{{ 'restarted' if __backup_offsite_written is changed or __backup_offsite_configured is changed else 'started' }}"
 

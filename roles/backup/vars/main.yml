@@ -61,8 +61,8 @@ __backup_stream_file:
 __backup_removal_file:
   cluster: "{{ backup_cluster }}"
   directory: "{{ backup_directory }}"
-  promise_days: "{{ backup_promise_days | float }}"
-  keep_days: "{{ backup_keep_days | float }}"
+  promise_days: "{{ lookup('lossless.mysql_ha.value', 'backup_promise_days') | float }}"
+  keep_days: "{{ lookup('lossless.mysql_ha.value', 'backup_keep_days') | float }}"
   keep_fulls: "{{ backup_keep_fulls | int }}"
   keep_weekly: "{{ backup_keep_weekly | int }}"
   keep_monthly: "{{ backup_keep_monthly | int }}"

@@ -14,7 +14,7 @@
       host: "{{ __drill_baseline.host }}"
       cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
       config: "{{ __drill_manager_config }}"
-      timeout: "{{ drill_patience | int }}"
+      timeout: "{{ lookup('lossless.mysql_ha.value', 'drill_patience') | int }}"
       baseline: "{{ __drill_baseline }}"
   loop: "{{ drill_manager_baselines }}"
   loop_control:

@@ -69,7 +69,7 @@
           'log': __drill_writer_log, 'connections': drill_connections | int,
           'fresh_connections': drill_fresh_connections | int, 'pause_ms': drill_pause_ms | int,
           'large': lookup('lossless.mysql_ha.value', 'drill_large_transactions'),
-          'change_tables_every': drill_change_tables_every | float if drill_change_tables_every | float > 0 else none}
+          'change_tables_every': lookup('lossless.mysql_ha.value', 'drill_change_tables_every') | float or none}
          | combine(__drill_login, __drill_tls) }}
 
 - name: Start the observer and the writer

@@ -13,5 +13,5 @@
   changed_when: false
   failed_when: __drill_acknowledged.rc not in [0, 1]
   until: (__drill_acknowledged.stdout | default('0', true) | int) >= (drill_wait_count | int)
-  retries: "{{ drill_patience | int }}"
+  retries: "{{ lookup('lossless.mysql_ha.value', 'drill_patience') | int }}"
   delay: 1

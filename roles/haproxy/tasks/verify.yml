@@ -2,7 +2,7 @@
 - name: Verify | Connect through both endpoints and to every member
   ansible.builtin.command:
     argv: >-
-      {{ [__haproxy_control, 'verify', __haproxy_instance, '--timeout', haproxy_verify_timeout | int | string]
+      {{ [__haproxy_control, 'verify', __haproxy_instance, '--timeout', lookup('lossless.mysql_ha.value', 'haproxy_verify_timeout') | int | string]
          + (['--without-primary'] if __haproxy_without_primary | default(false) else []) }}
   register: __haproxy_verified
   changed_when: false

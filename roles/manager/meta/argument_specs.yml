@@ -60,7 +60,8 @@ argument_specs:
         description:
           - Seconds between polls of each member.
           - The default is derived from C(mysql_ha_failure_timeout).
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       manager_dry_run:
         description:
           - Whether the manager only reports what it would do.
@@ -121,7 +122,8 @@ argument_specs:
         description:
           - Seconds to wait for the manager's first poll after a start, and for a running failover to end before a
             restart.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
   backup_host:
     short_description: Tell a host's manager where the backup catalogue is
     description:

@@ -42,6 +42,6 @@
         status_code: [200, 503]
       register: __manager_back
       until: __manager_back is succeeded
-      retries: "{{ manager_start_timeout | int }}"
+      retries: "{{ lookup('lossless.mysql_ha.value', 'manager_start_timeout') | int }}"
       delay: 1
       when: not ansible_check_mode and __manager_said.status | default(-1) != -1

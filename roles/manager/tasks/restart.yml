@@ -14,7 +14,7 @@
     status_code: [-1, 200, 503]
   register: __manager_said
   until: __manager_said.status == -1 or __manager_said.json.acting == 0
-  retries: "{{ manager_start_timeout | int }}"
+  retries: "{{ lookup('lossless.mysql_ha.value', 'manager_start_timeout') | int }}"
   delay: 1
   changed_when: false
   check_mode: false

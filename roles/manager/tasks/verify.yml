@@ -8,7 +8,7 @@
     __manager_verified.rc == 0
     and (__manager_verified.stdout | from_json)[1].clusters | selectattr('updated_at') | map(attribute='name') | sort
         == __manager_whole | map(attribute='name') | sort
-  retries: "{{ manager_start_timeout | int }}"
+  retries: "{{ lookup('lossless.mysql_ha.value', 'manager_start_timeout') | int }}"
   delay: 1
   when: not ansible_check_mode and not __manager_is_settled
 

@@ -84,7 +84,8 @@ argument_specs:
       replication_connect_timeout:
         description:
           - The connect timeout, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_primary:
         description:
           - The first primary, when all servers are new. It never moves an existing primary.
@@ -153,31 +154,38 @@ argument_specs:
         description:
           - Seconds between the replication heartbeats.
           - The default is derived from C(mysql_ha_failure_timeout).
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_connect_retry:
         description:
           - Seconds between a replica's attempts to reconnect to its source.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
       replication_statement_timeout:
         description:
           - The timeout for one statement, or for reading one server's state, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_receiver_timeout:
         description:
           - The timeout for a replica to connect to its source, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_stall_timeout:
         description:
           - Seconds without progress after which a replica that is catching up counts as stalled.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_clone_timeout:
         description:
           - The seconds for which a clone may make no progress.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_restart_timeout:
         description:
           - The timeout for a cloned server to restart, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
   preflight:
     short_description: Show the planned changes and anything that prevents them
     description:
@@ -260,7 +268,8 @@ argument_specs:
       replication_connect_timeout:
         description:
           - The connect timeout, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_primary:
         description:
           - The first primary, when all servers are new. It never moves an existing primary.
@@ -329,28 +338,35 @@ argument_specs:
         description:
           - Seconds between the replication heartbeats.
           - The default is derived from C(mysql_ha_failure_timeout).
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_connect_retry:
         description:
           - Seconds between a replica's attempts to reconnect to its source.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
       replication_statement_timeout:
         description:
           - The timeout for one statement, or for reading one server's state, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_receiver_timeout:
         description:
           - The timeout for a replica to connect to its source, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_stall_timeout:
         description:
           - Seconds without progress after which a replica that is catching up counts as stalled.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_clone_timeout:
         description:
           - The seconds for which a clone may make no progress.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       replication_restart_timeout:
         description:
           - The timeout for a cloned server to restart, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw

@@ -68,6 +68,6 @@
     # Router offers this key to clients that log in with caching_sha2_password and without TLS.
     server_certificate_rsa: true
     # Router cannot load a renewed certificate without closing its connections.
-    __server_tls_days: "{{ server_tls_ca_days }}"
+    __server_tls_days: "{{ lookup('lossless.mysql_ha.value', 'server_tls_ca_days') }}"
     server_certificate_group: "{{ __router_user }}"
   when: not (ansible_check_mode and __router_files is changed)

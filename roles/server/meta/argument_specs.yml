@@ -140,7 +140,8 @@ argument_specs:
       server_memory_fraction:
         description:
           - The fraction of the host's memory used for the buffer pool.
-        type: float
+          - Write it as V(0.6) or V(60%).
+        type: raw
       server_innodb_buffer_pool_size:
         description:
           - The size of the buffer pool.
@@ -164,7 +165,8 @@ argument_specs:
       server_binlog_retention:
         description:
           - The binlog retention period, in seconds. It should cover at least the point-in-time recovery (PITR) window.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
       server_replica_parallel_workers:
         description:
           - The number of applier worker threads on a replica. By default four for each CPU, from 32 to 64.
@@ -199,19 +201,23 @@ argument_specs:
       server_restart_timeout:
         description:
           - The timeout for a restarted replica to resume replication, in seconds.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       server_stop_patience:
         description:
           - Seconds that the guarded stop waits for acknowledgements before it kills application sessions.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       server_stop_budget:
         description:
           - The time limit of the guarded stop, in seconds. If commits are still waiting then, it kills mysqld.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       server_stop_timeout:
         description:
           - Seconds allowed for the clean shutdown that follows, before systemd kills mysqld.
-        type: int
+          - It may have a unit, as in V(2m).
+        type: raw
       server_cluster:
         description:
           - The name of the cluster, used in the manifests of rejoin archives and in the name of the cluster lock.
@@ -220,12 +226,14 @@ argument_specs:
         description:
           - The timeout of the pre-start check (gate), in seconds. After a crash it waits this long for the other
             servers to respond, then lets mysqld start without them. Time in which a failover is running does not count.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       server_gate_settle:
         description:
           - Seconds that the pre-start check waits for a failover to become visible, when no other server is primary
             yet. Must exceed the time that a manager needs to detect a crash and promote a replica.
-        type: float
+          - It may have a unit, as in V(2s).
+        type: raw
       server_automatic_clone:
         description:
           - Whether an old primary or a semi-sync replica that has committed unacknowledged transactions archives them and is
@@ -248,7 +256,8 @@ argument_specs:
       server_tls_ca_days:
         description:
           - The validity of the CA certificate, in days.
-        type: int
+          - It may have a unit, as in V(90d).
+        type: raw
       server_tls_replace_ca:
         description:
           - Reissue the servers' certificates although their CA is missing on the CA host, or another one is there.
@@ -273,11 +282,13 @@ argument_specs:
       server_tls_days:
         description:
           - The validity of a server certificate, in days.
-        type: int
+          - It may have a unit, as in V(90d).
+        type: raw
       server_tls_renew_before:
         description:
           - A certificate that expires within this many days is renewed, without a restart.
-        type: int
+          - It may have a unit, as in V(90d).
+        type: raw
       server_tls_names:
         description:
           - Additional DNS names and IP addresses for the certificate.

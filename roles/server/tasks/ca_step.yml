@@ -16,7 +16,7 @@
   ansible.builtin.command:
     argv: [env, "PYTHONPATH={{ __server_library }}", "{{ __server_ca_python }}", -m, "{{ __server_package }}.certificates.rollover",
            "{{ server_ca_step }}", "--directory={{ __server_ca_directory }}", "--cluster={{ server_cluster }}",
-           "--subject={{ server_tls_ca_subject }}", "--days={{ server_tls_ca_days }}"]
+           "--subject={{ server_tls_ca_subject }}", "--days={{ lookup('lossless.mysql_ha.value', 'server_tls_ca_days') }}"]
   delegate_to: "{{ server_tls_ca_host }}"
   register: __server_ca_stepped
   changed_when: __server_ca_stepped.stdout | default('') != ''

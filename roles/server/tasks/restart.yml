@@ -9,7 +9,7 @@
   ansible.builtin.command:
     argv: >-
       {{ [server_python, '-m', __server_package ~ '.server.local', 'resume', '--socket', server_socket,
-          '--within', server_restart_timeout | string]
+          '--within', lookup('lossless.mysql_ha.value', 'server_restart_timeout') | string]
          + (['--acknowledge'] if __server_status.acknowledging else []) }}
   environment:
     PYTHONPATH: "{{ __server_library }}"
@@ -21,7 +21,7 @@
   ansible.builtin.command:
     argv: >-
       {{ [server_python, '-m', __server_package ~ '.server.local', 'online', '--socket', server_socket,
-          '--within', server_restart_timeout | string] }}
+          '--within', lookup('lossless.mysql_ha.value', 'server_restart_timeout') | string] }}
   environment:
     PYTHONPATH: "{{ __server_library }}"
   changed_when: false

@@ -10,4 +10,4 @@
   ansible.builtin.wait_for:
     host: "{{ server_admin_address }}"
     port: "{{ server_admin_port }}"
-    timeout: "{{ server_restart_timeout }}"
+    timeout: "{{ lookup('lossless.mysql_ha.value', 'server_restart_timeout') }}"

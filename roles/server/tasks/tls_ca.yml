@@ -73,7 +73,7 @@
           - -utf8
           - -sha384
           - -days
-          - "{{ server_tls_ca_days }}"
+          - "{{ lookup('lossless.mysql_ha.value', 'server_tls_ca_days') }}"
           - -subj
           - "{{ server_tls_ca_subject }}"
         mode: "0644"

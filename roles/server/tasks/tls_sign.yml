@@ -40,7 +40,7 @@
           - "0x{{ (inventory_hostname ~ now(utc=true).isoformat()) | hash('sha256') | truncate(31, true, '') }}"
           - -sha256
           - -days
-          - "{{ __server_tls_days | default(server_tls_days) }}"
+          - "{{ __server_tls_days | default(lookup('lossless.mysql_ha.value', 'server_tls_days')) }}"
           - -extfile
           - "{{ __server_ca_directory }}/{{ __server_tls_name }}.ext"
         mode: "0644"

@@ -61,7 +61,7 @@
       ansible.builtin.command:
         argv: >-
           {{ [server_python, '-m', __server_package ~ '.server.local', 'resume', '--socket', server_socket,
-              '--within', server_restart_timeout | string]
+              '--within', lookup('lossless.mysql_ha.value', 'server_restart_timeout') | string]
              + (['--acknowledge'] if __server_before.acknowledging else []) }}
       environment:
         PYTHONPATH: "{{ __server_library }}"
@@ -72,7 +72,7 @@
       ansible.builtin.command:
         argv: >-
           {{ __server_run_module + [__server_package ~ '.server.local', 'online', '--socket', server_socket,
-                                    '--within', server_restart_timeout | string] }}
+                                    '--within', lookup('lossless.mysql_ha.value', 'server_restart_timeout') | string] }}
       changed_when: false
       when: __server_before.in_group
 

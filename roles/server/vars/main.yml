@@ -206,8 +206,8 @@ __server_tls_name: >-
 __server_renewal_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_renewal_port') }}"
 __server_renewal_timer: lossless-mysql-ha-renewal.timer
 # Days. The drill overrides these with fractions.
-__server_renewal_days: "{{ server_tls_days | float }}"
-__server_renewal_before: "{{ server_tls_renew_before | float }}"
+__server_renewal_days: "{{ lookup('lossless.mysql_ha.value', 'server_tls_days') | float }}"
+__server_renewal_before: "{{ lookup('lossless.mysql_ha.value', 'server_tls_renew_before') | float }}"
 
 __server_names_unit: lossless-mysql-ha-names
 __server_names_directory: "{{ __server_directory }}/names"

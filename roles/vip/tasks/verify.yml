@@ -13,7 +13,9 @@
         and __vip_now.started_at | default(0) >= __vip_service.last_change
         and (__vip_now.reason_code != 'starting' or __vip_now.trouble | length > 0)
         and not __vip_hook_runs
-      retries: "{{ vip_verify_timeout | int + (vip_hook_timeout | int if __vip_hook else 0) }}"
+      retries: >-
+        {{ lookup('lossless.mysql_ha.value', 'vip_verify_timeout') | int
+           + (lookup('lossless.mysql_ha.value', 'vip_hook_timeout') | int if __vip_hook else 0) }}
       vars:
         __vip_hook_state: "{{ __vip_now.hook or {'term': none} }}"
         __vip_hook_runs: "{{ __vip_hook_state.term is not none and not (__vip_hook_state.applied or __vip_hook_state.failures) }}"

@@ -26,7 +26,8 @@ argument_specs:
         description:
           - The size of its files, in MiB, at which it stops acknowledging. It needs more than a few files only while
             a replica lags or is down.
-        type: int
+          - It may have a unit, as in V(10G).
+        type: raw
       witness_is_sidecar:
         description:
           - Whether it acknowledges in place of the database server on this host.

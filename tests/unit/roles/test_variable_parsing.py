@@ -32,13 +32,14 @@ MEMBERS = [{"name": "db1", "host": "10.0.0.11", "port": 33063, "priority": 5, "a
 RUNS = [{"name": "often", "modes": ["recent_time"], "on_calendar": "*:0/10", "limits": {"within": 480.0}}]
 ASSERTIONS = [{"name": "no debts", "sql": "SELECT id FROM bank.account", "expect": "zero_rows"}]
 
-# A non-default value for each variable. Add a line for every new variable in docs/variables.md.
+# A non-default value for each variable. Add a line for every new variable in schema.yml.
 SAMPLES: dict[str, Any] = {
     "mysql_ha_cluster": "ledger",
     "mysql_ha_hosts": "mysql:!db3",
     "mysql_ha_control_hosts": "app1",
     "mysql_ha_app_hosts": "control1",
     "mysql_ha_members": MEMBERS,
+    "mysql_ha_ignore_variables": ["mysql_ha_note", "mysql_ha_owner"],
     "mysql_ha_address": "10.0.0.77",
     "mysql_ha_port": 3307,
     "mysql_ha_admin_port": 33063,
@@ -299,14 +300,15 @@ def test_defaults_match_the_documentation() -> None:
 NOT_MEANT: Mapping[str, tuple[Any, ...]] = {
     "yes/no": ("perhaps", 2, ["yes"], {}),
     "number": ("33O7", "3307.5", 3307.5, True, [3307], "3 307"),
-    "seconds": ("15s", "half", -1, True, float("nan"), [15]),
-    "MiB a second": ("20MB", -1, True),
+    "seconds": ("15G", "4:00", "half", -1, True, float("nan"), [15]),
+    "MiB": ("20s", "100K", -1, True),
+    "milliseconds": ("33O7", 3307.5, True),
     "names, as text or a list": (True, [{"a": 1}], {"a": 1}),
     "text": (True, ["a"], {"a": 1}),
     "path": (True, 7, ["/a"], "relative/path"),
     "list": (True, {"a": 1}),
     "mapping": ("within", ["within"], {"witin": 5}, {"within": "long"}),
-    "IPv4 address": ("10.0.0.256", "db1:3306", "10.0.0.9, 10.0.0.10", 10.0),
+    "address": ("10.0.0.256", "db1:3306", "10.0.0.9, 10.0.0.10", 10.0),
 }
 ANYWHERE = {"mysql_ha_report_directory", "mysql_ha_drill_report_directory"}
 
@@ -396,6 +398,9 @@ OF_A_ROLE: dict[str, Any] = {
     "server_settings": {},
     "server_mysql_series": "9.7",
     "server_id": 7,
+    "server_memory_fraction": 0.5,
+    "server_innodb_buffer_pool_size": "1G",
+    "server_innodb_redo_log_capacity": "1G",
     "vip_addresses": ["10.0.0.9", "10.0.0.10/24"],
     "manager_clusters": [{"name": "ledger", "members": MEMBERS}],
     "manager_cluster_defaults": {"cooldown": 60},
@@ -411,7 +416,7 @@ OF_A_ROLE: dict[str, Any] = {
 
 def given_to(role: str) -> dict[str, Any]:
     """Return a sample value for each option of a role."""
-    by_type = {"str": "abc", "path": "/srv/abc", "int": 7, "float": 1.5, "bool": False, "dict": {}}
+    by_type = {"str": "abc", "path": "/srv/abc", "int": 7, "raw": 7, "float": 1.5, "bool": False, "dict": {}}
     found = {}
     for name, option in options(role).items():
         if name in OF_A_ROLE:

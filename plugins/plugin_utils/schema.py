@@ -1,0 +1,22 @@
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The sections of ``schema.yml``, which describes their keys."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Mapping
+
+from ansible.module_utils.common.yaml import yaml_load
+
+Entry = Mapping[str, Any]
+
+PREFIX = "mysql_ha_"
+_SCHEMA = yaml_load(Path(__file__).with_name("schema.yml").read_text(encoding="utf-8"))
+
+TABLES: Mapping[str, Mapping[str, Entry]] = _SCHEMA["variables"]
+SHARED: Mapping[str, Entry] = {name: entry for table in TABLES.values() for name, entry in table.items()}
+RESULTS: list[str] = _SCHEMA["results"]
+PLAYBOOK_VARIABLES: list[str] = _SCHEMA["playbook_variables"]
+ROLE_TYPES: Mapping[str, Entry] = _SCHEMA["role_variables"]
+PLAYBOOKS: Mapping[str, Entry] = _SCHEMA["playbooks"]
