@@ -32,7 +32,9 @@ export ANSIBLE_COLLECTIONS_PATH := $(CURDIR)/build/collections
 export PYTHONPATH := $(CURDIR)
 # Otherwise each of the many test and drill processes would recompile the library.
 unexport PYTHONDONTWRITEBYTECODE
-export PATH := $(CURDIR)/build/venv/bin:$(PATH)
+# ANSIBLE_CORE=2.16 or newest runs all playbooks with that ansible-core (lab/ansible_core.py).
+ANSIBLE_BIN := $(if $(ANSIBLE_CORE),build/ansible-core-$(ANSIBLE_CORE)/programs,build/venv/bin)
+export PATH := $(if $(ANSIBLE_CORE),$(CURDIR)/$(ANSIBLE_BIN):)$(CURDIR)/build/venv/bin:$(PATH)
 
 VENV := build/venv/bin
 option = $(if $($(1)),--$(2) $($(1)))
@@ -44,17 +46,18 @@ LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
 # Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
 PARALLEL := -n auto --maxprocesses 8 --dist loadgroup --no-loadscope-reorder
-PLAYBOOK := $(VENV)/ansible-playbook
+PLAYBOOK := $(ANSIBLE_BIN)/ansible-playbook
 
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, ANSIBLE_CORE, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
 	@lab/make-venv
 	@$(LAB) collections >/dev/null
+	@$(if $(ANSIBLE_CORE),$(VENV)/python -m lab.ansible_core)
 
 .PHONY: engine
 engine: venv ## ensure that a Docker engine is running (installs and starts one if necessary)
@@ -121,6 +124,10 @@ endif
 format: venv ## format the Python code and apply the linter's safe fixes
 	$(VENV)/ruff check --fix-only .
 	$(VENV)/ruff format .
+
+.PHONY: archive
+archive: venv ## build the archive for Galaxy in build/archive; its address is REPOSITORY=https://..., or the Git remote
+	$(VENV)/python -m tests.gates.galaxy_archive
 
 .PHONY: docs
 docs: venv ## build the manual and the reference as a static site: build/docs/index.html

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -18,6 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from harness.errors import HarnessError
 from harness.paths import WORK
+from lab import ansible_core
 from lab.config import CHECKOUT
 
 _PLAYBOOK_SECONDS = 900
@@ -146,8 +146,8 @@ def account(primary: str, user: str, duty: str, place: Path) -> str:
 
 
 def playbook_command(playbook: str, **variables: Any) -> list[str]:
-    program, local_path = Path(sys.executable).with_name("ansible-playbook"), Path(__file__).with_name(playbook)
-    return [str(program), str(local_path) if local_path.exists() else playbook, "-e", json.dumps(variables)]
+    program, local_path = ansible_core.program("ansible-playbook"), Path(__file__).with_name(playbook)
+    return [program, str(local_path) if local_path.exists() else playbook, "-e", json.dumps(variables)]
 
 
 def play(playbook: str, **variables: Any) -> str:

@@ -5,12 +5,10 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -30,7 +28,7 @@ from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.hosts import KILLED
 from harness.paths import WORK
-from lab import faults
+from lab import ansible_core, faults
 from lab.config import CHECKOUT
 
 CUT = "replication_cut"
@@ -316,7 +314,7 @@ class Stage:
 
     def rejoin(self, given_up: str = "") -> tuple[int, str, dict[str, Any]]:
         """Run the playbook rejoin. Return its exit status, its output, and the failed module's result."""
-        command = [str(Path(sys.executable).with_name("ansible-playbook")), "lossless.mysql_ha.rejoin"]
+        command = [ansible_core.program("ansible-playbook"), "lossless.mysql_ha.rejoin"]
         command += ["-e", f"mysql_ha_returning={self.old.name}"]
         command += ["-e", f"mysql_ha_given_up={given_up}"] if given_up else []
         done = subprocess.run(

@@ -7,7 +7,6 @@ import json
 import re
 import secrets
 import shutil
-import sys
 import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -27,7 +26,7 @@ from drills.paths import REPORTS
 from drills.unattended.upgrades import OWN_TASKS
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
-from lab import config, engine, installation, startup
+from lab import ansible_core, config, engine, installation, startup
 from lab import hosts as lab_hosts
 from lab.process import run as run_command
 
@@ -97,7 +96,7 @@ class Journey:
         self._playbooks.collections = directory / "collections"
         self._playbooks.config = directory / "ansible.cfg"
         self._playbooks.config.touch()
-        galaxy = [str(Path(sys.executable).with_name("ansible-galaxy")), "collection"]
+        galaxy = [ansible_core.program("ansible-galaxy"), "collection"]
         run_command(
             [*galaxy, "build", f"--output-path={directory}", str(config.CHECKOUT)], timeout=300, hint="see galaxy.yml"
         )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import subprocess
-import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -14,7 +13,7 @@ from drills.unattended.events import Event
 from drills.unattended.stage import Stage
 from harness.access import environment
 from harness.paths import WORK
-from lab import hosts, installation, packages
+from lab import ansible_core, hosts, installation, packages
 
 NAME = "upgrade"
 OWN_TASKS = Path(__file__).with_name("next_release.yml")
@@ -36,7 +35,7 @@ def _offer(stage: Stage) -> None:
 
 def by_playbook(stage: Stage) -> None:
     """Upgrade to the new package release, or to the next installation configured for the lab."""
-    command = [str(Path(sys.executable).with_name("ansible-playbook")), "lossless.mysql_ha.upgrade"]
+    command = [ansible_core.program("ansible-playbook"), "lossless.mysql_ha.upgrade"]
     if stage.cluster.hosts.lab.config.next_mysqld:
         command += ["-e", f"mysql_ha_upgrade_tasks={OWN_TASKS} next_release={installation.NEXT}{installation.WRITABLE}"]
     else:

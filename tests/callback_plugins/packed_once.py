@@ -7,14 +7,20 @@ Each installation of the collection has its own packs, so that a file that the p
 from __future__ import annotations
 
 import hashlib
+import importlib
 import os
+import sys
 from pathlib import Path
 
-import quick_python
 from ansible import constants
 from ansible.executor import module_common
 from ansible.plugins.callback import CallbackBase
 from ansible.utils.collection_loader import _collection_finder
+
+# Only build/venv has it installed; the environments of ANSIBLE_CORE do not.
+sys.path.append(str(Path(__file__).parents[1]))
+quick_python = importlib.import_module("quick_python")
+sys.path.pop()
 
 
 def _compile_plugin(source, filename, **options):
@@ -24,7 +30,14 @@ def _compile_plugin(source, filename, **options):
 
 # The collection loader ignores bytecode files, and each task imports its plugins in a new process.
 _collection_finder.compile = _compile_plugin
-module_common._ANSIBALLZ_CODE += f"\nexec({Path(quick_python.__file__).read_text()!r}, {{}})\n"
+_SPEED_UP = f"\nexec({Path(quick_python.__file__).read_text()!r}, {{}})\n"
+if hasattr(module_common, "_ANSIBALLZ_CODE"):
+    module_common._ANSIBALLZ_CODE += _SPEED_UP
+elif hasattr(module_common, "ACTIVE_ANSIBALLZ_TEMPLATE"):  # before ansible-core 2.19
+    _MAIN = "\nif __name__ == '__main__':"
+    module_common.ACTIVE_ANSIBALLZ_TEMPLATE = module_common.ACTIVE_ANSIBALLZ_TEMPLATE.replace(
+        _MAIN, _SPEED_UP.replace("%", "%%") + _MAIN
+    )
 # The default of 1 ms keeps the controller busy while it waits for a host.
 constants.DEFAULT_INTERNAL_POLL_INTERVAL = 0.01
 
@@ -35,7 +48,7 @@ class CallbackModule(CallbackBase):
     CALLBACK_NAME = "packed_once"
 
     def v2_playbook_on_start(self, playbook: object) -> None:
-        installation = hashlib.sha256(repr(constants.COLLECTIONS_PATHS).encode()).hexdigest()
+        installation = hashlib.sha256(repr((constants.__file__, constants.COLLECTIONS_PATHS)).encode()).hexdigest()
         kept, own = Path(os.environ["PACKED_ONCE"], installation), Path(constants.DEFAULT_LOCAL_TMP, "ansiballz_cache")
         kept.mkdir(exist_ok=True)
         if not own.exists():

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
+
+from lab import ansible_core
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 WORK = CHECKOUT / "build" / "gates"
@@ -47,7 +48,7 @@ def make_tree() -> Path:
 
 def tool(name: str) -> str:
     """Return the path of a program in the virtual environment that runs the tests."""
-    path = Path(sys.executable).with_name(name)
+    path = Path(ansible_core.program(name))
     if not path.exists():
         pytest.fail(f"{name} is not in the virtual environment: check requirements-dev.txt", pytrace=False)
     return str(path)
@@ -82,7 +83,7 @@ def tool_environment(additions: Mapping[str, str]) -> dict[str, str]:
     """Return a tool's environment: the copy is the only collection, and Ansible's home is under build/."""
     environment = {key: value for key, value in os.environ.items() if not key.startswith(("ANSIBLE_", "PYTHONPATH"))}
     environment.update(
-        PATH=f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', os.defpath)}",
+        PATH=ansible_core.search_path(),
         ANSIBLE_COLLECTIONS_PATH=str(TREE.parents[2]),
         ANSIBLE_CONFIG=str(NO_SETTINGS),
         ANSIBLE_HOME=str(HOME / ".ansible"),

@@ -18,6 +18,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from lab import ansible_core
+
 ROOT = Path(__file__).resolve().parents[2]
 HERE = "localhost"
 _ENDED = re.compile(r"^(?:ok|changed|fatal): \[[^]]+\](?P<failed>: FAILED!)? => ", re.MULTILINE)
@@ -129,7 +131,7 @@ def _environment() -> dict[str, str]:
         "ANSIBLE_CALLBACK_RESULT_FORMAT": "json",
         "ANSIBLE_NOCOLOR": "1",
         "ANSIBLE_PIPELINING": "1",
-        "PATH": f"{ROOT / 'build' / 'venv' / 'bin'}:{os.environ['PATH']}",
+        "PATH": ansible_core.search_path(),
     }
 
 

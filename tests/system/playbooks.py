@@ -7,18 +7,16 @@ import os
 import re
 import shlex
 import subprocess
-import sys
 from pathlib import Path
 
 import yaml
 
 from harness.hosts import Hosts
 from harness.playbooks import last_failure as end
-from lab import config
+from lab import ansible_core, config
 
 ROOT = Path(__file__).resolve().parents[2]
 STATE = config.load().state
-BIN = Path(sys.executable).parent
 HOSTS = ("db1", "db2", "db3", "control1", "app1")
 
 
@@ -31,7 +29,7 @@ def environment() -> dict[str, str]:
         ANSIBLE_COLLECTIONS_PATH=str(ROOT / "build" / "collections"),
         ANSIBLE_NOCOLOR="1",
         PYTHONPATH=str(ROOT),
-        PATH=f"{BIN}:{os.environ['PATH']}",
+        PATH=ansible_core.search_path(),
         MOLECULE_GLOB="molecule/*/molecule.yml",
         NO_COLOR="1",
     )
@@ -54,7 +52,7 @@ def start(*command: str, into: Path) -> subprocess.Popen[bytes]:
     """Start a command of the virtual environment from the root of the checkout; both streams go into that file."""
     with into.open("wb") as stream:
         return subprocess.Popen(
-            [str(BIN / command[0]), *command[1:]],
+            [ansible_core.program(command[0]), *command[1:]],
             cwd=ROOT,
             env=environment(),
             stdin=subprocess.DEVNULL,
@@ -66,7 +64,7 @@ def start(*command: str, into: Path) -> subprocess.Popen[bytes]:
 def run(*command: str, seconds: int = 1200) -> subprocess.CompletedProcess[str]:
     """Run a command of the virtual environment from the root of the checkout; both streams in ``stdout``."""
     return subprocess.run(
-        [str(BIN / command[0]), *command[1:]],
+        [ansible_core.program(command[0]), *command[1:]],
         cwd=ROOT,
         env=environment(),
         stdin=subprocess.DEVNULL,
@@ -96,7 +94,7 @@ def run_user_playbook(place: Path, plays: list[dict[str, object]]) -> None:
     """Run the plays as a user's playbook against the collection installed under ``place``, and assert success."""
     (place / "own.yml").write_text(yaml.safe_dump(plays, sort_keys=False))
     done = subprocess.run(
-        [str(BIN / "ansible-playbook"), "own.yml"],
+        [ansible_core.program("ansible-playbook"), "own.yml"],
         cwd=place,
         env={**environment(), "ANSIBLE_COLLECTIONS_PATH": str(place / "collections")},
         stdin=subprocess.DEVNULL,

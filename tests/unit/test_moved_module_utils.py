@@ -11,6 +11,8 @@ from pathlib import Path
 
 import yaml
 
+from lab import ansible_core
+
 CHECKOUT = Path(__file__).resolve().parents[2]
 UTILS = "ansible_collections.lossless.mysql_ha.plugins.module_utils"
 MOVED = yaml.safe_load((CHECKOUT / "meta" / "runtime.yml").read_text())["plugin_routing"]["module_utils"]
@@ -33,7 +35,7 @@ def test_module_can_import_every_old_name(tmp_path: Path) -> None:
         f"from ansible.module_utils.basic import AnsibleModule\n{imports()}\n"
         "AnsibleModule({}).exit_json(callables=[callable(run), callable(failure)])\n"
     )
-    program = Path(sys.executable).with_name("ansible")
+    program = ansible_core.program("ansible")
     done = subprocess.run(
         [program, "localhost", "-i", "localhost,", "-c", "local", "-M", tmp_path, "-m", "old_names", "-o"],
         env={**os.environ, "ANSIBLE_PYTHON_INTERPRETER": sys.executable, "ANSIBLE_NOCOLOR": "1"},

@@ -16,6 +16,8 @@ from ansible_collections.lossless.mysql_ha.plugins.lookup import hosts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.ansible import MEMBERS_SPEC
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.inventory import member
 
+from lab import ansible_core
+
 COLLECTIONS = Path(__file__).resolve().parents[3] / "build" / "collections"
 NAMED = """
 [dbservers]
@@ -49,7 +51,7 @@ def play(place: Path, inventory: str, *arguments: str, plays: str = PLAY) -> tup
     (place / "inventory.ini").write_text(inventory)
     (place / "play.yml").write_text(plays)
     done = subprocess.run(
-        [str(Path(sys.executable).with_name("ansible-playbook")), "-i", "inventory.ini", "play.yml", *arguments],
+        [ansible_core.program("ansible-playbook"), "-i", "inventory.ini", "play.yml", *arguments],
         capture_output=True,
         text=True,
         check=False,

@@ -18,6 +18,8 @@ from typing import Any
 
 import pytest
 
+from lab import ansible_core
+
 CHECKOUT = Path(__file__).resolve().parents[3]
 STUB = (
     "- name: Record the stub\n  ansible.builtin.file:\n    path: '{{ root }}/%s'\n    state: touch\n    mode: '0644'\n"
@@ -91,7 +93,7 @@ class Hosts:
         return {str(path.relative_to(root)) for path in root.rglob("*") if path.is_file()}
 
     def play(self, *arguments: str, fails: bool = False, **given: Any) -> str:
-        command = [str(Path(sys.executable).with_name("ansible-playbook")), "-i", str(self.place / "inventory.json")]
+        command = [ansible_core.program("ansible-playbook"), "-i", str(self.place / "inventory.json")]
         done = subprocess.run(
             [*command, "lossless.mysql_ha.consistency_service", "-v", "-e", json.dumps(given), *arguments],
             capture_output=True,

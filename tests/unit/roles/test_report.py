@@ -7,7 +7,8 @@ import json
 import os
 import subprocess
 import sys
-from pathlib import Path
+
+from lab import ansible_core
 
 from .rendering import CHECKOUT
 
@@ -22,7 +23,7 @@ def test_unwritable_report_warns_and_does_not_fail_the_play(tmp_path):
     play = {"hosts": "localhost", "gather_facts": False, "vars": report, "tasks": tasks}
     (tmp_path / "play.yml").write_text(json.dumps([play]))
     done = subprocess.run(
-        [str(Path(sys.executable).with_name("ansible-playbook")), "-i", "localhost,", "-c", "local", "play.yml"],
+        [ansible_core.program("ansible-playbook"), "-i", "localhost,", "-c", "local", "play.yml"],
         capture_output=True,
         text=True,
         check=False,

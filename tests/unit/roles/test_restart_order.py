@@ -5,11 +5,12 @@ from __future__ import annotations
 
 import re
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 import yaml
+
+from lab import ansible_core
 
 SERVICE = Path(__file__).resolve().parents[3] / "roles/server/tasks/service.yml"
 
@@ -25,7 +26,7 @@ def restart(tmp_path, steps, *options):
     for name, content in {"hosts.yml": {"all": {"hosts": hosts}}, "restart.yml": steps, "play.yml": [play]}.items():
         (tmp_path / name).write_text(yaml.safe_dump(content))
 
-    command = [Path(sys.executable).with_name("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
+    command = [ansible_core.program("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
     command += options
     return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
 

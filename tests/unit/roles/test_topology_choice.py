@@ -5,12 +5,13 @@ from __future__ import annotations
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 from ansible.errors import AnsibleError
 from ansible.template import trust_as_template
+
+from lab import ansible_core
 
 from . import rendering
 from .topologies import GROUP, REFUSED, SEMI_SYNC, check_refusal
@@ -34,7 +35,7 @@ def check_run(tmp_path, playbook, inventory):
     (tmp_path / "hosts.ini").write_text(inventory)
     name = playbook if isinstance(playbook, Path) else f"lossless.mysql_ha.{playbook}"
     return subprocess.run(
-        [Path(sys.executable).with_name("ansible-playbook"), "-Ci", "hosts.ini", name],
+        [ansible_core.program("ansible-playbook"), "-Ci", "hosts.ini", name],
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,

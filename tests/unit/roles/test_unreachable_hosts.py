@@ -13,6 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from lab import ansible_core
+
 CHECKOUT = Path(__file__).resolve().parents[3]
 
 
@@ -37,7 +39,7 @@ def test_playbook_names_the_unreachable_hosts(tmp_path, playbook, message):
         inventory = tmp_path / "inventory.json"
         inventory.write_text(json.dumps({"all": {"vars": {"mysql_ha_cluster": "ledger"}, "children": groups}}))
         done = subprocess.run(
-            [Path(sys.executable).with_name("ansible-playbook"), "-i", inventory, f"lossless.mysql_ha.{playbook}"],
+            [ansible_core.program("ansible-playbook"), "-i", inventory, f"lossless.mysql_ha.{playbook}"],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
