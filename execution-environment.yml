@@ -11,7 +11,7 @@ dependencies:
     package_system: python3
     python_path: /usr/bin/python3
   ansible_core:
-    package_pip: ansible-core>=2.19.0
+    package_pip: ansible-core>=2.16.0
   ansible_runner:
     package_pip: ansible-runner>=2.4.0
   # The base image has no ssh; AWX also needs its ssh-agent, and sshpass for a credential with a password.

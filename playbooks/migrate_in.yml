@@ -14,9 +14,6 @@
   become: true
   any_errors_fatal: true
   vars_files: &shared [vars/connection.yml, vars/restore_cluster.yml, vars/migration.yml]
-  module_defaults: &modules
-    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
-    lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
   tasks:
     - name: Inspect the host
       block:
@@ -35,7 +32,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Check and copy
       block:
@@ -54,7 +50,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Seed
       when: migration_prepares
@@ -71,7 +66,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Prepare
       when: migration_prepares
@@ -294,7 +288,6 @@
   any_errors_fatal: true
   tags: [mysql_ha_cut_over]
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Finish
       when: migration_cuts_over
@@ -310,6 +303,8 @@
           lossless.mysql_ha.mysql_restore_member:
             state: events_enabled
             checkpoint: "{{ migration_last.checkpoint }}"
+          module_defaults:
+            lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
           vars:
             ansible_python_interpreter: "{{ server_python }}"
           register: restore_events

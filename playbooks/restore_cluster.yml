@@ -21,9 +21,6 @@
   become: true
   any_errors_fatal: true
   vars_files: &shared [vars/connection.yml, vars/restore_cluster.yml]
-  module_defaults: &modules
-    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
-    lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
   tasks:
     - name: Check the inventory, and read what each host holds
       ansible.builtin.include_tasks: tasks/restore_inspect.yml
@@ -35,7 +32,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Find the backup, and decide what to overwrite
       ansible.builtin.include_tasks: tasks/restore_plan.yml
@@ -46,7 +42,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Deploy and seed the members
       ansible.builtin.include_tasks: tasks/restore_members.yml
@@ -57,7 +52,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Start the timeline
       ansible.builtin.include_tasks: tasks/restore_timeline.yml
@@ -94,7 +88,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Load the server variables
       ansible.builtin.include_role: &server_variables
@@ -128,7 +121,6 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Deploy the keepers, which hold the lease, the write port and the VIPs
       ansible.builtin.include_role:
@@ -143,6 +135,8 @@
       lossless.mysql_ha.mysql_restore_member:
         state: events_enabled
         checkpoint: "{{ restore_checkpoint }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
       vars:
         ansible_python_interpreter: "{{ server_python }}"
       register: restore_events
@@ -180,12 +174,13 @@
   become: true
   any_errors_fatal: true
   vars_files: *shared
-  module_defaults: *modules
   tasks:
     - name: Record the RTO, and remove the clone donor
       lossless.mysql_ha.mysql_restore_cluster:
         state: finished
         checkpoint: "{{ restore_plan.checkpoint }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
       run_once: true
       delegate_to: "{{ restore_source }}"
       become: true
@@ -199,6 +194,8 @@
     - name: Find the primary
       lossless.mysql_ha.mysql_restore_member:
         state: inspected
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
       vars:
         ansible_python_interpreter: "{{ server_python }}"
       register: restore_serving

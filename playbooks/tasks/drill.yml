@@ -106,7 +106,7 @@
 
     - name: Record the time of the last fault
       ansible.builtin.set_fact:
-        drill_fault_at: "{{ drill_fault_made_at | default(none) }}"
+        drill_fault_at: "{{ drill_fault_made_at | default(0) | float }}"
 
     - name: Fail over, unless a manager does
       when: not drill_automatic
@@ -188,30 +188,28 @@
   vars:
     drill_manager_step: finish
     drill_manager_baselines: "{{ drill_watching }}"
-    drill_manager_request:
-      primary_uuid: "{{ bring_back_topology.primary_uuid }}"
-      "n": "{{ bring_back_topology.term.n }}"
-      recovery: "{{ drill_performed_by.recovery }}"
+    drill_manager_request: >-
+      {{ {'primary_uuid': bring_back_topology.primary_uuid,
+          'n': bring_back_topology.term.n,
+          'recovery': drill_performed_by.recovery} }}
 
 - name: Check and report
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
     tasks_from: report
   vars:
-    drill_checker:
-      servers: >-
-        {% set servers = [] -%}
-        {% for m in query('lossless.mysql_ha.members') %}{{ servers.append({'name': m.name, 'address': m.host, 'port': m.replication_port | int,
-           'role': 'primary' if m.name == bring_back_topology.primary else 'replica'}) }}{% endfor -%}
-        {{ servers }}
-      old_primary_uuid: "{{ drill_old_uuid }}"
-      new_primary_uuid: "{{ drill_result.new_primary_uuid }}"
-      fault_at: "{{ drill_fault_at }}"
-      promoted_at: "{{ drill_result.promoted_at | default(none) }}"
+    drill_checker: >-
+      {% set servers = [] -%}
+      {% for m in query('lossless.mysql_ha.members') -%}
+      {% set _ = servers.append({'name': m.name, 'address': m.host, 'port': m.replication_port,
+        'role': 'primary' if m.name == bring_back_topology.primary else 'replica'}) -%}
+      {% endfor -%}
+      {{ {'servers': servers, 'old_primary_uuid': drill_old_uuid, 'new_primary_uuid': drill_result.new_primary_uuid,
+          'fault_at': drill_fault_at | float or none, 'promoted_at': drill_result.promoted_at | default(none)} }}
     drill_document: >-
       {{ {'scenario': drill_scenario, 'description': drill_plan.description, 'expectation': drill_plan.expectation,
           'server_version': drill_before.servers[drill_old].version,
-          'fault': {'description': drill_plan.faults | map(attribute='name') | join(', ') or drill_plan.mode, 'at': drill_fault_at},
+          'fault': {'description': drill_plan.faults | map(attribute='name') | join(', ') or drill_plan.mode, 'at': drill_fault_at | float or none},
           'topology': {'before': drill_before, 'after': drill_after, 'final': bring_back_topology},
           'performed_by': drill_performed_by, 'managers': drill_manager_answers,
           'notes': drill_notes + drill_manager_answers | map(attribute='notes') | flatten,

@@ -16,13 +16,12 @@
 
 - name: Describe the server
   ansible.builtin.set_fact:
-    migration_target:
-      name: "{{ inventory_hostname }}"
-      version: >-
-        {{ restore_inspected.host.version or (__server_series if server_install_from is search('_repository$')
-           else migration_host.commands.offered.stdout | regex_findall('(?m)^Version: ([0-9.]+)') | first | default('')) }}
-      server_id: "{{ server_id | int }}"
-      options: "{{ migration_host.commands.character_set.stdout.splitlines() + migration_host.commands.options.stdout.splitlines() }}"
-      settings: "{{ server_settings }}"
-      utc_offset: "{{ ansible_facts.date_time.tz_offset }}"
-      has_dst: "{{ migration_host.commands.seasons.stdout.split() | unique | length > 1 }}"
+    migration_target: >-
+      {{ {'name': inventory_hostname,
+          'version': restore_inspected.host.version or (__server_series if server_install_from is search('_repository$')
+            else migration_host.commands.offered.stdout | regex_findall('(?m)^Version: ([0-9.]+)') | first | default('')),
+          'server_id': server_id | int,
+          'options': migration_host.commands.character_set.stdout.splitlines() + migration_host.commands.options.stdout.splitlines(),
+          'settings': server_settings,
+          'utc_offset': ansible_facts.date_time.tz_offset,
+          'has_dst': migration_host.commands.seasons.stdout.split() | unique | length > 1} }}

@@ -14,9 +14,11 @@
             {{ lookup('lossless.mysql_ha.value', 'mysql_ha_port', host=restore_member) if restore_member
                else lookup('lossless.mysql_ha.value', 'mysql_ha_seed_port') }}
         clone_user: "{{ server_clone_user }}"
-        clone_password: "{{ server_clone_password }}"
+        clone_password: "{{ server_clone_password | string }}"
         replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
-        data_bandwidth: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') }}"
+        data_bandwidth: "{{ query('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') | reject('none') | first | default(omit) }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
       vars:
         ansible_python_interpreter: "{{ server_python }}"
         restore_member: "{{ restore_round[inventory_hostname] }}"

@@ -9,6 +9,8 @@
     accounts: "{{ restore_accounts }}"
     passwords: "{{ __server_passwords }}"
     replication_user_prefix: "{{ server_replication_user_prefix }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true

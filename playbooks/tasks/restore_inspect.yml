@@ -54,7 +54,7 @@
        + (['Set mysql_ha_source_host to the address of the server to migrate.']
           if restore_is_migration and lookup('lossless.mysql_ha.value', 'mysql_ha_source_host') == '' else [])
        + ([restore_voters ~ ' semi-sync members cannot acknowledge a commit with k=' ~ restore_k
-           ~ '. Add hosts, or lower mysql_ha_wait_for_replica_count.'] if not restore_is_group and restore_voters <= restore_k else []) }}
+           ~ '. Add hosts, or lower mysql_ha_wait_for_replica_count.'] if not restore_is_group and restore_voters | int <= restore_k | int else []) }}
   run_once: true
 
 - name: Load the server variables
@@ -66,6 +66,8 @@
 - name: Read what the host holds
   lossless.mysql_ha.mysql_restore_member:
     state: inspected
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
   vars:
     ansible_python_interpreter: "{{ server_python }}"
   register: restore_inspected

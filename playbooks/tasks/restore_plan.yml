@@ -38,6 +38,8 @@
         state: surveyed
         hosts: "{{ restore_inspections }}"
         again: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
       become: true
       become_user: lossless-mysql-backup
       vars: {ansible_remote_tmp: /tmp}
@@ -57,10 +59,12 @@
         hosts: "{{ restore_inspections }}"
         archive_end: "{{ restore_surveyed.archive_end | default(omit) }}"
         logs: "{{ restore_logs }}"
-        elapsed: "{{ now().timestamp() - hostvars[restore_hosts | first].restore_began }}"
+        elapsed: "{{ now().timestamp() - hostvars[restore_hosts | first].restore_began | float }}"
         left_out: "{{ restore_left_out | default([]) }}"
         confirm: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_confirm') }}"
         again: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_again') }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
       become: true
       become_user: lossless-mysql-backup
       # This user's home directory is the backup repository, which only the services may write to.

@@ -14,6 +14,8 @@
     checkpoint: "{{ restore_plan.checkpoint }}"
     archive_end: "{{ restore_archived.archive_end }}"
     logs: "{{ restore_logs }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true
@@ -48,6 +50,8 @@
     checkpoint: "{{ restore_plan.checkpoint }}"
     archive_end: "{{ restore_archived.archive_end }}"
     logs: "{{ restore_logs }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true

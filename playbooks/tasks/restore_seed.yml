@@ -19,6 +19,8 @@
     hosts: "{{ restore_hosts | map('extract', hostvars, 'restore_new_state') | list }}"
     new_members: "{{ query('lossless.mysql_ha.members') }}"
     primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_first_primary') }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true

@@ -19,7 +19,9 @@
         state: branched
         checkpoint: "{{ restore_checkpoint }}"
         directory: "{{ restore_own_repository }}"
-        key_file: "{{ backup_key_file | default(none, true) }}"
+        key_file: "{{ backup_key_file | default('', true) }}"
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
       become: true
       become_user: lossless-mysql-backup
       vars: {ansible_remote_tmp: /tmp}

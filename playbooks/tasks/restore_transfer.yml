@@ -4,6 +4,8 @@
   lossless.mysql_ha.mysql_restore_member:
     state: read
     ranges: "{{ restore_chunk.ranges }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
   run_once: true
   delegate_to: "{{ restore_chunk.host }}"
   no_log: true
@@ -15,7 +17,9 @@
     state: received
     checkpoint: "{{ restore_plan.checkpoint }}"
     offset: "{{ restore_chunk.offset }}"
-    data: "{{ restore_read.data }}"
+    data: "{{ restore_read.data | string }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
   run_once: true
   delegate_to: "{{ restore_source }}"
   become: true

@@ -16,6 +16,8 @@
     - name: Stop all writes
       lossless.mysql_ha.mysql_restore_member:
         state: fenced
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
       vars: &with_pymysql {ansible_python_interpreter: "{{ server_python }}"}
       register: restore_fenced
       when: restore_runs
@@ -23,6 +25,8 @@
     - name: Apply the relay log of the most advanced replica, if the primary is gone
       lossless.mysql_ha.mysql_restore_member:
         state: applied
+      module_defaults:
+        lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
       vars: *with_pymysql
       register: restore_applied
       when: restore_is_last and not restore_fenced.host.primary and not restore_is_copy
@@ -50,6 +54,8 @@
             hosts: "{{ restore_old_states }}"
             accounts: "{{ restore_accounts }}"
             passwords: "{{ __server_passwords }}"
+          module_defaults:
+            lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
           become: true
           become_user: lossless-mysql-backup
           vars: {ansible_remote_tmp: /tmp}
@@ -110,4 +116,6 @@
     checkpoint: "{{ restore_recovered.checkpoint | default(restore_plan.checkpoint) }}"
     archived: "{{ restore_recovered.archived | default('') }}"
     archive_directory: "{{ server_archive_directory }}"
+  module_defaults:
+    lossless.mysql_ha.mysql_restore_member: "{{ restore_member_defaults }}"
   when: inventory_hostname in restore_plan.wiped

@@ -7,11 +7,11 @@
   lossless.mysql_ha.mysql_clone:
     recipient: "{{ seed_name }}"
     members: "{{ seed_members }}"
-    donor: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_donor') if seed_restored is not defined else omit }}"
+    donor: "{{ (lookup('lossless.mysql_ha.value', 'mysql_ha_donor') or omit) if seed_restored is not defined else omit }}"
     restored: "{{ seed_restored | default(omit) }}"
     expendable: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_expendable') }}"
     replicate: true
-    data_bandwidth: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') }}"
+    data_bandwidth: "{{ query('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') | reject('none') | first | default(omit) }}"
     free_bytes: "{{ hostvars[seed_name].seed_free_bytes | default(omit) }}"
     clone_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_user') }}"
     clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"

@@ -9,13 +9,13 @@ migration_is_open: "{{ migration_last.checkpoint.phase | default('') in ['regist
 migration_prepares: "{{ not ansible_check_mode and restore_registers }}"
 migration_cuts_over: "{{ not ansible_check_mode and (migration_is_open or lookup('lossless.mysql_ha.value', 'mysql_ha_cut_over')) }}"
 
-migration_semi_sync:
-  acknowledgements: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count') }}"
-  acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
-  witnesses: "{{ query('lossless.mysql_ha.members', witnesses=true) }}"
-  witness_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port') }}"
-  survive: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_survive') }}"
-  connect_retry: "{{ lookup('lossless.mysql_ha.value', 'replication_connect_retry') if replication_connect_retry is defined else 1 }}"
+migration_semi_sync: >-
+  {{ {'acknowledgements': lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count'),
+      'acknowledgement': lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement'),
+      'witnesses': query('lossless.mysql_ha.members', witnesses=true),
+      'witness_port': lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port'),
+      'survive': lookup('lossless.mysql_ha.value', 'mysql_ha_survive'),
+      'connect_retry': lookup('lossless.mysql_ha.value', 'replication_connect_retry') if replication_connect_retry is defined else 1} }}
 
 migration_summary:
   - "{{ migration_last.writes }} Point the applications to the cluster, which has every transaction of the source."

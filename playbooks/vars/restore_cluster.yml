@@ -35,6 +35,7 @@ restore_inspections: >-
   {%- endfor -%}
   {{ found }}
 
+# Each task names its defaults. Before ansible-core 2.19, those of a play are evaluated for all of its tasks.
 restore_module_defaults:
   cluster: "{{ restore_cluster_name }}"
   source_cluster: "{{ restore_source_cluster }}"

@@ -34,7 +34,9 @@ from ansible.utils.display import Display
 
 from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
+from ..plugin_utils.ansible_versions import keep_text
 from ..plugin_utils.certificate_names import find_objection
+from ..plugin_utils.mysql_collection import find_mysql_collection
 from ..plugin_utils.protected_settings import is_protected
 from ..plugin_utils.variables import host_value, task_value
 
@@ -49,16 +51,19 @@ class LookupModule(LookupBase):
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[Any]:
         self._variables, self._hostvars = variables, variables.get("hostvars", {})
-        return [getattr(self, name)() for name in terms]
+        return [keep_text(getattr(self, name)()) for name in terms]
 
     def _value(self, name: str, host: str = "") -> Any:
         return (
             host_value(name, self._hostvars[host], host) if host else task_value(name, self._variables, self._templar)
         )
 
-    def _hosts(self, kind: str) -> list[str]:
-        lookup = lookup_loader.get("lossless.mysql_ha.hosts", loader=self._loader, templar=self._templar)
-        return list(lookup.run([kind], self._variables, optional=True, skippable=True))
+    def _query(self, name: str, *terms: str, **options: Any) -> list[Any]:
+        lookup = lookup_loader.get(f"lossless.mysql_ha.{name}", loader=self._loader, templar=self._templar)
+        return list(lookup.run(list(terms), self._variables, **options))
+
+    def _hosts(self, kind: str, **options: Any) -> list[str]:
+        return self._query("hosts", kind, optional=True, skippable=True, **options)
 
     @functools.cached_property
     def _applications(self) -> set[str]:
@@ -71,6 +76,54 @@ class LookupModule(LookupBase):
         """That of the role replication, for every other task that connects a replica."""
         name = "replication_heartbeat_period"
         return float(self._value(name) if name in self._variables else self.detection()["heartbeat"])
+
+    def buffer_pool_size(self) -> str:
+        memory = int(self._variables["ansible_facts"]["memtotal_mb"])
+        return f"{max(int(memory * self._value('server_memory_fraction')), 128)}M"
+
+    def renewal_policy(self) -> dict[str, Any]:
+        """A host checks at least six times while its certificate is due."""
+        days, before = (
+            float(self._templar.template(self._variables[name]))
+            for name in ("__server_renewal_days", "__server_renewal_before")
+        )
+        return {
+            "port": self._value("mysql_ha_renewal_port"),
+            "days": days,
+            "renew_before_days": before,
+            "renew_before_seconds": int(before * 86400),
+            "check_every": max(min(int(before * 86400 / 6), 3600), 5),
+        }
+
+    def manager_cluster(self) -> dict[str, Any]:
+        """The inventory's cluster as the manager monitors it."""
+        defaults = self._value("manager_cluster_defaults")
+        lowers_k = self._value("mysql_ha_lower_k") == "to_remaining"
+        witnesses = [dict(each, witness=True) for each in self._query("members", witnesses=True)]
+        is_group = self._value("mysql_ha_innodb_cluster") or bool(self._hosts("database", topology="innodb_cluster"))
+        return {
+            "name": self._value("mysql_ha_cluster"),
+            "members": self._query("members") + witnesses,
+            "acknowledgement": self._value("mysql_ha_acknowledgement"),
+            "lower_k": "to_remaining" if lowers_k else defaults.get("lower_k", "never"),
+            "block_budget": defaults.get("block_budget", self._value("mysql_ha_block_budget")),
+            "switchover_timeout": defaults.get("switchover_timeout", self._value("mysql_ha_switchover_timeout")),
+            "max_failover_lag": self._value("mysql_ha_max_failover_lag"),
+            "max_write_stall": defaults.get("max_write_stall", self._value("mysql_ha_max_write_stall")),
+            "innodb_cluster": is_group,
+            "layout": self._query("layout", for_manager=True)[0],
+        }
+
+    def mysql_collection(self) -> str:
+        return find_mysql_collection()
+
+    def appstream_python(self) -> str:
+        """Red Hat has retired python3.11. It stays where 3.12 is not offered, and where Ansible itself runs on it."""
+        facts = self._variables.get("ansible_facts", {})
+        release = tuple(map(int, re.findall("[0-9]+", str(facts.get("distribution_version", "")))))
+        # CentOS Stream has no minor version.
+        is_too_old = (8, 0) <= release < (8, 10) or (9, 0) <= release < (9, 4)
+        return "python3.11" if is_too_old or facts.get("python_version", "").startswith("3.11.") else "python3.12"
 
     def protected_settings(self) -> list[str]:
         return [name for name in self._value("server_settings") if is_protected(str(name))]

@@ -80,6 +80,7 @@ from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
+from ..plugin_utils.ansible_versions import require_supported
 from ..plugin_utils.inventory import inventory, names, require_one_cluster
 from ..plugin_utils.values import not_set
 from ..plugin_utils.variables import VARIABLES, host_value, task_value
@@ -104,6 +105,7 @@ class LookupModule(LookupBase):
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
         """Return the hosts of all requested functions, without duplicates."""
+        require_supported()
         self.set_options(var_options=variables, direct=kwargs)
         unknown = [term for term in terms if term not in GROUP_VARIABLES]
         if unknown or not terms:

@@ -57,6 +57,7 @@ from ansible import constants
 from ansible.plugins.lookup import LookupBase
 
 from ..module_utils.host import library
+from ..plugin_utils.ansible_versions import keep_text
 
 PREFIX = "ansible_collections/lossless/mysql_ha/plugins/module_utils"
 # These need ansible, which the hosts do not have.
@@ -105,7 +106,7 @@ class LookupModule(LookupBase):
             return [library.digest(contents(source))]
         content = archive(source)
         if self.get_option("inline"):
-            return [inline(content)]
+            return [keep_text(inline(content))]
         name = f"lossless-mysql-ha-{hashlib.sha256(content).hexdigest()[:16]}.tar"
         path = Path(constants.DEFAULT_LOCAL_TMP) / name
         if not path.exists():

@@ -38,6 +38,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
+from ..plugin_utils.ansible_versions import require_supported
 from ..plugin_utils.variables import validation_errors
 
 
@@ -46,4 +47,5 @@ class LookupModule(LookupBase):
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
         """Return the error messages; an empty list if all values are valid."""
+        require_supported()
         return [message for role in terms for message in validation_errors(role, variables, self._templar)]

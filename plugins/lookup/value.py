@@ -46,6 +46,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
+from ..plugin_utils.ansible_versions import keep_text
 from ..plugin_utils.variables import host_value, task_value
 
 
@@ -57,5 +58,6 @@ class LookupModule(LookupBase):
         self.set_options(var_options=variables, direct=kwargs)
         host = self.get_option("host")
         if host is None:
-            return [task_value(name, variables, self._templar, self.get_option("optional")) for name in terms]
-        return [host_value(name, variables["hostvars"][host], host) for name in terms]
+            optional = self.get_option("optional")
+            return [keep_text(task_value(name, variables, self._templar, optional)) for name in terms]
+        return [keep_text(host_value(name, variables["hostvars"][host], host)) for name in terms]

@@ -214,8 +214,8 @@ def _require_pymysql() -> None:
         raise HaError(
             "pymysql_too_old",
             f"this Python interpreter has PyMySQL {found}, but {required} or later is required",
-            next_step="Install a newer PyMySQL on that host. On RHEL 8 and 9, install python3.11-PyMySQL and"
-            " python3.11-cryptography, and set ansible_python_interpreter to /usr/bin/python3.11.",
+            next_step="Install a newer PyMySQL on that host. On RHEL 8 and 9, install python3.12-PyMySQL and"
+            " python3.12-cryptography, and set ansible_python_interpreter to /usr/bin/python3.12.",
         )
 
 

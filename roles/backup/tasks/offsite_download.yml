@@ -3,13 +3,13 @@
 - name: Off-site | Download from the off-site copy
   vars:
     __backup_lent: "{{ __backup_configuration }}/offsite-bring.conf"
-    __backup_target:
-      until: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until') }}"  # noqa: jinja[spacing] - not the keyword
-      through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
-      before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
-      without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
-      backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') }}"
-      timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int }}"
+    __backup_target: >-
+      {{ {'until': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_until'),
+          'through': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through'),
+          'before': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before'),
+          'without': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without'),
+          'backup': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup'),
+          'timeline': lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') | int} }}
     __backup_request: >-
       {{ __backup_from | combine({'bandwidth': lookup('lossless.mysql_ha.value', 'backup_offsite_bandwidth') | int,
                                   'download': __backup_target | combine(__backup_download),
@@ -21,7 +21,7 @@
       - "{{ backup_python }}"
       - -m
       - "{{ __backup_package | replace('.backup', '.restore') }}.download"
-    __backup_planned: "{{ __backup_download_plan.stdout | from_json }}"
+    __backup_planned: "{{ __backup_download_plan.stdout | default('{}', true) | from_json }}"
     __backup_is_mirror: "{{ __backup_download.mirror | default(false) }}"
   block:
     # The download verifies signatures with these, and never gets a key that can decrypt.

@@ -32,7 +32,7 @@
   vars:
     __backup_rclone_version: >-
       {{ (__backup_rclone.stdout ~ __backup_rclone_installed.stdout | default(''))
-         | regex_findall('rclone v?([0-9]+(?:[.][0-9]+)+)') | first | default('') }}
+         | regex_findall('rclone v?([0-9]+(?:[.][0-9]+)+)') | first | default('') | string }}
 
 - name: Off-site | Create the off-site group
   ansible.builtin.group:

@@ -47,35 +47,35 @@ __backup_is_verified: "{{ backup_verification_on_calendar != '' and __backup_ful
 __backup_can_verify_offsite: "{{ backup_offsite_remote != '' and __backup_fulls | length > 0 }}"
 __backup_verification_follows: "{{ backup_verification_on_calendar == 'after_backup' }}"
 __backup_verification_calendar: "{{ '*-*-* 03:40:00' if __backup_verification_follows else backup_verification_on_calendar }}"
-__backup_stream_file:
-  cluster: "{{ backup_cluster }}"
-  directory: "{{ backup_directory }}"
-  members: "{{ __backup_sources }}"
-  user: "{{ backup_stream_user }}"
-  password: "{{ backup_stream_password }}"
-  ca: "{{ backup_ca_cert }}"
-  server_id: "{{ __backup_server_id | int }}"
-  compress: "{{ backup_compress | bool }}"
-  key_file: "{{ backup_key_file }}"
-  engine: "{{ backup_stream_engine }}"
-__backup_removal_file:
-  cluster: "{{ backup_cluster }}"
-  directory: "{{ backup_directory }}"
-  promise_days: "{{ lookup('lossless.mysql_ha.value', 'backup_promise_days') | float }}"
-  keep_days: "{{ lookup('lossless.mysql_ha.value', 'backup_keep_days') | float }}"
-  keep_fulls: "{{ backup_keep_fulls | int }}"
-  keep_weekly: "{{ backup_keep_weekly | int }}"
-  keep_monthly: "{{ backup_keep_monthly | int }}"
-  keep_yearly: "{{ backup_keep_yearly | int }}"
+__backup_stream_file: >-
+  {{ {'cluster': backup_cluster,
+      'directory': backup_directory,
+      'members': __backup_sources,
+      'user': backup_stream_user,
+      'password': backup_stream_password,
+      'ca': backup_ca_cert,
+      'server_id': __backup_server_id | int,
+      'compress': backup_compress | bool,
+      'key_file': backup_key_file,
+      'engine': backup_stream_engine} }}
+__backup_removal_file: >-
+  {{ {'cluster': backup_cluster,
+      'directory': backup_directory,
+      'promise_days': lookup('lossless.mysql_ha.value', 'backup_promise_days') | float,
+      'keep_days': lookup('lossless.mysql_ha.value', 'backup_keep_days') | float,
+      'keep_fulls': backup_keep_fulls | int,
+      'keep_weekly': backup_keep_weekly | int,
+      'keep_monthly': backup_keep_monthly | int,
+      'keep_yearly': backup_keep_yearly | int} }}
 __backup_catalogue_file: >-
   {{ __backup_removal_file | combine({'listen_address': backup_listen_address, 'listen_port': backup_listen_port | int,
      'token': backup_token, 'https': __backup_https if backup_https_port | int else {}}) }}
-__backup_https:
-  address: "{{ backup_https_address }}"
-  port: "{{ backup_https_port | int }}"
-  certificate: "{{ __backup_configuration }}/catalogue-cert.pem"
-  key: "{{ __backup_configuration }}/catalogue-key.pem"
-  token_file: "{{ __backup_configuration }}/catalogue.token"
+__backup_https: >-
+  {{ {'address': backup_https_address,
+      'port': backup_https_port | int,
+      'certificate': __backup_configuration ~ '/catalogue-cert.pem',
+      'key': __backup_configuration ~ '/catalogue-key.pem',
+      'token_file': __backup_configuration ~ '/catalogue.token'} }}
 __backup_https_host: >-
   {{ lookup('lossless.mysql_ha.value', 'mysql_ha_address') if backup_https_address in ['', '0.0.0.0', '::'] else backup_https_address }}
 __backup_https_url: >-
@@ -92,24 +92,24 @@ __backup_full_files: >-
         'compress': backup_compress | bool, 'key_file': backup_key_file} | combine(own)}) -%}
   {%- endfor -%}
   {{ found }}
-__backup_verification_file:
-  cluster: "{{ backup_cluster }}"
-  directory: "{{ backup_directory }}"
-  into: "{{ backup_verification_into }}"
-  members: "{{ __backup_members }}"
-  user: "{{ backup_full_user }}"
-  password: "{{ backup_full_password }}"
-  replication_user: "{{ backup_stream_user }}"
-  replication_password: "{{ backup_stream_password }}"
-  ca: "{{ backup_ca_cert }}"
-  server_id: "{{ __backup_server_id | int + 65536 }}"
-  key_file: "{{ backup_key_file }}"
-  include: "{{ backup_verification_include }}"
-  exclude: "{{ backup_verification_exclude }}"
-  assertions: "{{ backup_verification_assertions }}"
-  limits: "{{ lookup('lossless.mysql_ha.value', 'backup_verification_limits') }}"
-  compare_with: "{{ backup_verification_compare_with }}"
-  report_directory: "{{ backup_verification_into | dirname }}/reports"
+__backup_verification_file: >-
+  {{ {'cluster': backup_cluster,
+      'directory': backup_directory,
+      'into': backup_verification_into,
+      'members': __backup_members,
+      'user': backup_full_user,
+      'password': backup_full_password,
+      'replication_user': backup_stream_user,
+      'replication_password': backup_stream_password,
+      'ca': backup_ca_cert,
+      'server_id': __backup_server_id | int + 65536,
+      'key_file': backup_key_file,
+      'include': backup_verification_include,
+      'exclude': backup_verification_exclude,
+      'assertions': backup_verification_assertions,
+      'limits': lookup('lossless.mysql_ha.value', 'backup_verification_limits'),
+      'compare_with': backup_verification_compare_with,
+      'report_directory': backup_verification_into | dirname ~ '/reports'} }}
 
 # The binlog archiver connects to the members as a replica does.
 __backup_sources: >-

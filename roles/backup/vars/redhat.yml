@@ -1,7 +1,8 @@
 ---
 # Python 3.6 (RHEL 8) and PyMySQL 0.10 (RHEL 9) are too old.
+__backup_appstream: "{{ lookup('lossless.mysql_ha.derived', 'appstream_python') }}"
 __backup_modern: "{{ ansible_facts.distribution_major_version is version('10', '>=') }}"
-__backup_python: "{{ '/usr/bin/python3' if __backup_modern else '/usr/bin/python3.11' }}"
+__backup_python: "{{ '/usr/bin/python3' if __backup_modern else '/usr/bin/' ~ __backup_appstream }}"
 __backup_packages: "{{ __backup_packages_own if __backup_modern else __backup_packages_beside }}"
 __backup_packages_own:
   - acl
@@ -12,9 +13,9 @@ __backup_packages_own:
 __backup_packages_beside:
   - acl
   - openssl
-  - python3.11
-  - python3.11-PyMySQL
-  - python3.11-cryptography
+  - "{{ __backup_appstream }}"
+  - "{{ __backup_appstream }}-PyMySQL"
+  - "{{ __backup_appstream }}-cryptography"
 # The packages of each method, by package source.
 __backup_program_packages:
   distribution:

@@ -3,7 +3,7 @@ galaxy_info:
   author: lossless.mysql_ha maintainers
   description: Scheduled consistency checks between a MySQL primary and its replicas, independent of replication
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.16"
   platforms:
     - name: Debian
       versions:

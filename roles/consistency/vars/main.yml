@@ -11,21 +11,21 @@ __consistency_runs: "{{ lookup('lossless.mysql_ha.value', 'consistency_runs') }}
 __consistency_limits: "{{ lookup('lossless.mysql_ha.value', 'consistency_limits') }}"
 
 # The configuration of each run, by name. A run's own keys take precedence; limits are merged key by key.
-__consistency_base:
-  cluster: "{{ consistency_cluster }}"
-  members: "{{ lookup('lossless.mysql_ha.value', 'consistency_members') }}"
-  user: "{{ consistency_user }}"
-  password: "{{ consistency_password }}"
-  ca: "{{ consistency_ca_cert }}"
-  include: "{{ lookup('lossless.mysql_ha.value', 'consistency_include') }}"
-  exclude: "{{ lookup('lossless.mysql_ha.value', 'consistency_exclude') }}"
-  time_column: "{{ consistency_time_column }}"
-  reveal: "{{ consistency_reveal | bool }}"
-  limits: "{{ __consistency_limits }}"
-  state_directory: "{{ __consistency_state }}/state"
-  report_directory: "{{ consistency_report_directory }}"
-  metrics_directory: "{{ consistency_metrics_directory }}"
-  keep: "{{ consistency_keep | int }}"
+__consistency_base: >-
+  {{ {'cluster': consistency_cluster,
+      'members': lookup('lossless.mysql_ha.value', 'consistency_members'),
+      'user': consistency_user,
+      'password': consistency_password,
+      'ca': consistency_ca_cert,
+      'include': lookup('lossless.mysql_ha.value', 'consistency_include'),
+      'exclude': lookup('lossless.mysql_ha.value', 'consistency_exclude'),
+      'time_column': consistency_time_column,
+      'reveal': consistency_reveal | bool,
+      'limits': __consistency_limits,
+      'state_directory': __consistency_state ~ '/state',
+      'report_directory': consistency_report_directory,
+      'metrics_directory': consistency_metrics_directory,
+      'keep': consistency_keep | int} }}
 __consistency_files: >-
   {%- set found = {} -%}
   {%- for run in __consistency_runs -%}

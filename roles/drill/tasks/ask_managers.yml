@@ -10,12 +10,12 @@
       - "{{ drill_manager_step }}"
       - "{{ __drill_request | combine(drill_manager_request) | to_json }}"
   vars:
-    __drill_request:
-      host: "{{ __drill_baseline.host }}"
-      cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
-      config: "{{ __drill_manager_config }}"
-      timeout: "{{ lookup('lossless.mysql_ha.value', 'drill_patience') | int }}"
-      baseline: "{{ __drill_baseline }}"
+    __drill_request: >-
+      {{ {'host': __drill_baseline.host,
+          'cluster': lookup('lossless.mysql_ha.value', 'mysql_ha_cluster'),
+          'config': __drill_manager_config,
+          'timeout': lookup('lossless.mysql_ha.value', 'drill_patience') | int,
+          'baseline': __drill_baseline} }}
   loop: "{{ drill_manager_baselines }}"
   loop_control:
     loop_var: __drill_baseline

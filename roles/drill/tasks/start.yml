@@ -5,7 +5,7 @@
   lossless.mysql_ha.mysql_account:
     user: "{{ drill_user }}"
     duty: drill
-    password: "{{ drill_password }}"
+    password: "{{ drill_password | string }}"
     login_unix_socket: "{{ drill_socket }}"
 
 - name: Install PyMySQL on the application host

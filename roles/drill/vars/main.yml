@@ -79,7 +79,7 @@ __drill_tls:
   tls_ca: "{{ drill_ca_cert }}"
 __drill_login:
   user: "{{ drill_user }}"
-  password: "{{ drill_password }}"
+  password: "{{ drill_password | string }}"
 __drill_unit_names:
   writer: "{{ __drill_writer_unit }}"
   observer: "{{ __drill_observer_unit }}"

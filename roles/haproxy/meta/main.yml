@@ -3,7 +3,7 @@ galaxy_info:
   author: lossless.mysql_ha maintainers
   description: HAProxy with a writer and a reader endpoint for a semi-sync cluster
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.16"
   platforms:
     - name: Debian
       versions:

@@ -8,7 +8,7 @@ __haproxy_control: /usr/local/bin/mysql-ha-haproxy
 # The Python 3.6 of RHEL 8 is too old. Facts may be missing while the arguments are validated.
 __haproxy_is_rhel8: >-
   {{ ansible_facts.os_family | default('') == 'RedHat' and ansible_facts.distribution_major_version is version('9', '<') }}
-__haproxy_python: "{{ '/usr/bin/python3.11' if __haproxy_is_rhel8 else '/usr/bin/python3' }}"
+__haproxy_python: "{{ '/usr/bin/' ~ lookup('lossless.mysql_ha.derived', 'appstream_python') if __haproxy_is_rhel8 else '/usr/bin/python3' }}"
 __haproxy_packages: [haproxy, "{{ __haproxy_python | basename }}"]
 
 # The cluster's name in a form that suits a unit and a socket path. The hash keeps shortened names distinct.
@@ -82,11 +82,11 @@ __haproxy_managers: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=tru
 __haproxy_registration: "/etc/lossless-mysql-ha/proxies.{{ __haproxy_cluster | urlencode | replace('/', '%2F') }}.json"
 
 __haproxy_request:
-  report:
-    # A wildcard, so that a sidecar still starts after its host's address has changed.
-    address: "{{ lookup('lossless.mysql_ha.value', 'haproxy_report_address') or ('::' if ':' in __haproxy_host_address else '0.0.0.0') }}"
-    port: "{{ __haproxy_report_port }}"
-    path: "{{ __haproxy_report_path }}"
+  # The address is a wildcard, so that a sidecar still starts after its host's address has changed.
+  report: >-
+    {{ {'address': lookup('lossless.mysql_ha.value', 'haproxy_report_address') or ('::' if ':' in __haproxy_host_address else '0.0.0.0'),
+        'port': __haproxy_report_port | int,
+        'path': __haproxy_report_path} }}
   config: "{{ __haproxy_config }}"
   socket: "{{ __haproxy_run_prefix }}.sock"
   listen_addresses: "{{ __haproxy_listen_addresses }}"
@@ -95,4 +95,4 @@ __haproxy_request:
 # The result of the preflight: listen_addresses, report and servers, with names resolved.
 __haproxy_plan: "{{ __haproxy_preflight.stdout | from_json }}"
 # "HA-Proxy version 1.8.27-493ce0b 2020/11/06", "HAProxy version 3.2.4-1 2025/08/13"
-__haproxy_version: "{{ __haproxy_version_output.stdout | regex_search('version ([0-9]+[.][0-9]+)', '\\1') | first }}"
+__haproxy_version: "{{ __haproxy_version_output.stdout | regex_search('version ([0-9]+[.][0-9]+)', '\\1') | first | string }}"

@@ -13,7 +13,7 @@
     expendable: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_expendable') }}"
     rebuild: "{{ __innodb_cluster_rebuild | default([]) }}"
     donor: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_donor') or omit }}"
-    clone_bandwidth: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') }}"
+    clone_bandwidth: "{{ query('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') | reject('none') | first | default(omit) }}"
     migrate: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_migrate') }}"
     # The group service joins instead: it compares GTID sets first, and can also bootstrap a group.
     # MySQL's own rejoin waits five minutes between two attempts, and cannot be interrupted during one.
@@ -26,7 +26,7 @@
     recovery_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
     replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
     mysqlsh_user: "{{ innodb_cluster_mysqlsh_user }}"
-    mysqlsh_password: "{{ innodb_cluster_mysqlsh_password }}"
+    mysqlsh_password: "{{ innodb_cluster_mysqlsh_password | string }}"
     journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
   check_mode: "{{ __innodb_cluster_only_ask }}"
   register: innodb_cluster_result

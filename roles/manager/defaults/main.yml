@@ -5,28 +5,7 @@
 # --- monitored clusters ---
 # The inventory's cluster. For several clusters, give a list; keys that an entry omits default to the values below.
 manager_clusters:
-  - name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
-    members: >-
-      {{ query('lossless.mysql_ha.members')
-         + query('lossless.mysql_ha.members', witnesses=true) | map('combine', {'witness': true}) | list }}
-    acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
-    lower_k: >-
-      {{ 'to_remaining' if lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') == 'to_remaining'
-         else lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').lower_k | default('never') }}
-    block_budget: >-
-      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').block_budget
-         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget')) }}
-    switchover_timeout: >-
-      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').switchover_timeout
-         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout')) }}
-    max_failover_lag: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_max_failover_lag') }}"
-    max_write_stall: >-
-      {{ lookup('lossless.mysql_ha.value', 'manager_cluster_defaults').max_write_stall
-         | default(lookup('lossless.mysql_ha.value', 'mysql_ha_max_write_stall')) }}
-    innodb_cluster: >-
-      {{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
-         or query('lossless.mysql_ha.hosts', 'database', optional=true, skippable=true, topology='innodb_cluster') | length > 0 }}
-    layout: "{{ lookup('lossless.mysql_ha.layout', for_manager=true) }}"
+  - "{{ lookup('lossless.mysql_ha.derived', 'manager_cluster') }}"
 manager_cluster_defaults: {}
 manager_forget_clusters: true
 

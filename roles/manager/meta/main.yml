@@ -3,7 +3,7 @@ galaxy_info:
   author: lossless.mysql_ha maintainers
   description: The manager, which monitors MySQL clusters and fails over automatically, and its CLI
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.16"
   platforms:
     - name: Debian
       versions:

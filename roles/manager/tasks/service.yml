@@ -18,7 +18,7 @@
       # The setgid bit marks the directory as shared: the collection gives files created in it to that group (journal.py).
       - {path: "{{ manager_journal_directory }}", state: directory, owner: root, group: "{{ __manager_user }}", mode: "02770"}
       - path: "{{ __manager_config }}"
-        secret: "{{ lookup('ansible.builtin.template', 'manager.json.j2') }}"
+        secret: "{{ lookup('lossless.mysql_ha.template_text', 'manager.json.j2') }}"
         owner: "{{ __manager_user }}"
         group: "{{ __manager_user }}"
         mode: "0600"

@@ -28,7 +28,7 @@ __manager_query:
 
 # A manager that preflight.yml found healthy and up to date, and whose files this run has not changed, is left running.
 # It is verified by the responses that were read then.
-__manager_responses: "{{ __manager_host.commands.responses.stdout | from_json }}"
+__manager_responses: "{{ __manager_host.commands.responses.stdout | default('[]', true) | from_json }}"
 __manager_is_settled: >-
   {{ __manager_host.commands.responses.rc == 0 and __manager_host.units[__manager_unit].values() is all
      and __manager_responses[0].started_at | default(0) | float >= __manager_host.last_change
@@ -37,15 +37,11 @@ __manager_is_settled: >-
      and __manager_host.library == lookup('lossless.mysql_ha.library_archive', digest=true) }}
 
 # The clusters, with defaults for the keys that they omit.
-__manager_base:
-  user: "{{ manager_user }}"
-  password: "{{ manager_password }}"
-  ca: "{{ manager_ca_cert }}"
-  failure_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_failure_timeout') }}"
-  replication:
-    user_prefix: "{{ manager_replication_user_prefix }}"
-    password: "{{ manager_replication_password }}"
-    ca: "{{ manager_replication_ca }}"
+__manager_base: >-
+  {{ {'user': manager_user, 'password': manager_password, 'ca': manager_ca_cert,
+      'failure_timeout': lookup('lossless.mysql_ha.value', 'mysql_ha_failure_timeout'),
+      'replication': {'user_prefix': manager_replication_user_prefix, 'password': manager_replication_password,
+                      'ca': manager_replication_ca}} }}
 __manager_whole: >-
   {%- set found = [] -%}
   {%- set defaults = lookup('lossless.mysql_ha.value', 'manager_cluster_defaults') -%}

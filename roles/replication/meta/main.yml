@@ -3,7 +3,7 @@ galaxy_info:
   author: lossless.mysql_ha maintainers
   description: Converges the servers from any state to one primary with semi-sync replicas that acknowledge every commit
   license: GPL-3.0-or-later
-  min_ansible_version: "2.19"
+  min_ansible_version: "2.16"
   platforms:
     - name: Debian
       versions:

@@ -40,7 +40,7 @@ server_socket: "{{ __server_socket | default('/run/mysqld/mysqld.sock') }}"
 
 # --- tuning ---
 server_memory_fraction: 0.6
-server_innodb_buffer_pool_size: "{{ [(__server_memory * (lookup('lossless.mysql_ha.value', 'server_memory_fraction') | float)) | int, 128] | max }}M"
+server_innodb_buffer_pool_size: "{{ lookup('lossless.mysql_ha.derived', 'buffer_pool_size') }}"
 server_innodb_redo_log_capacity: 2G
 server_max_connections: 500
 server_binlog_basename: binlog

@@ -7,7 +7,7 @@
       {{ __server_adopt_command + (['--check'] if ansible_check_mode else [])
          + (__server_status_options + ['--config', __server_config] if __server_is_configured | default(false) else []) }}
     # Never empty: Ansible would leave standard input open, and the program would wait for end of file.
-    stdin: "{{ server_root_password }}\n"
+    stdin: "{{ server_root_password | string }}\n"
   register: __server_adopted
   changed_when: (__server_adopted.stdout | from_json).made | length > 0
   check_mode: false

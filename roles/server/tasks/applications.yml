@@ -3,20 +3,19 @@
 - name: Applications | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Applications | Check the list of users, and that community.mysql is installed
+- name: Applications | Check the list of users, and that the MySQL collection is installed
   ansible.builtin.assert:
-    that: __server_taken | length == 0 and __server_has_modules
+    that: __server_taken | length == 0 and __server_mysql_collection != ''
     fail_msg: >-
       The cluster is deployed, but mysql_ha_databases and mysql_ha_users were not applied:
       {{ 'the accounts ' ~ __server_taken | join(', ') ~ ' belong to the collection. Choose other names.' if __server_taken
-         else 'they need the collection community.mysql, 3.10 or later. Run: ansible-galaxy collection install community.mysql' }}
+         else 'they need the collection ansible.mysql, or community.mysql 3.10 or later. Run: ansible-galaxy collection install ansible.mysql' }}
     quiet: true
   vars:
     __server_names: "{{ __server_app_users | map(attribute='name') | list }}"
     __server_taken: >-
       {{ __server_names | intersect(__server_own_users + ['root', 'lossless_local'])
          + __server_names | select('match', __server_own_prefixes | map('regex_escape') | join('|')) | list }}
-    __server_has_modules: "{{ lookup('lossless.mysql_ha.module_exists', 'community.mysql.mysql_user') }}"
 
 - name: Applications | Find the primary
   ansible.builtin.import_tasks: applications_guard.yml

@@ -1,6 +1,7 @@
 ---
 - name: Applications | Create the databases
-  community.mysql.mysql_db:
+  action: "{{ __server_mysql_collection }}.mysql_db"  # noqa: fqcn[action] - the collection has two names
+  args:
     name: ["{{ __server_database.name }}"]
     encoding: "{{ __server_database.encoding | default(omit) }}"
     collation: "{{ __server_database.collation | default(omit) }}"

@@ -3,14 +3,15 @@
   ansible.builtin.import_tasks: applications_guard.yml
 
 - name: Applications | Apply the user {{ __server_user.name ~ '@' ~ __server_user.host }}
-  community.mysql.mysql_user:
+  action: "{{ __server_mysql_collection }}.mysql_user"  # noqa: fqcn[action] - the collection has two names
+  args:
     name: "{{ __server_user.name }}"
     host: "{{ __server_user.host }}"
     state: "{{ __server_user.state }}"
     # The option password needs mysql_native_password. Only a fixed salt lets the module compare this hash.
     plugin: "{{ 'caching_sha2_password' if 'password' in __server_user else omit }}"
-    plugin_auth_string: "{{ __server_user.password | default(omit) }}"
-    salt: "{{ ([server_cluster, __server_user.name, __server_user.host] | join(' ') | hash('sha256'))[:20] if 'password' in __server_user else omit }}"
+    plugin_auth_string: "{{ __server_user.password | string if 'password' in __server_user else omit }}"
+    salt: "{{ ([server_cluster, __server_user.name, __server_user.host] | join(' ') | hash('sha256'))[:20] | string if 'password' in __server_user else omit }}"
     update_password: "{{ __server_user.update_password | default('always') }}"
     priv: "{{ __server_user.priv | default(omit) }}"
     append_privs: "{{ __server_user.append_privs | default(true) }}"

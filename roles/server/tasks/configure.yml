@@ -70,7 +70,7 @@
         content: "{{ __server_housekeeping | to_nice_json }}\n"
         mode: "0600"
       - path: "{{ __server_rejoin_config }}"
-        secret: "{{ lookup('ansible.builtin.template', 'rejoin.json.j2') }}"
+        secret: "{{ lookup('lossless.mysql_ha.template_text', 'rejoin.json.j2') }}"
         owner: root
         group: root
         mode: "0600"

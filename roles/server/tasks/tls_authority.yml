@@ -18,11 +18,11 @@
 
     - name: TLS | Install the renewal service, and list the hosts that it serves
       lossless.mysql_ha.mysql_host_files:
-        files: "{{ __server_ca_files + (__server_ca_units if __server_ca_has_systemd and __server_renewal_port else []) }}"
+        files: "{{ __server_ca_files + (__server_ca_units if __server_ca_has_systemd and __server_renewal_policy.port else []) }}"
       vars:
-        __server_ca_policy:
-          hosts: "{{ (__server_host_names + query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true)) | sort }}"
-          days: "{{ __server_renewal_days }}"
+        __server_ca_policy: >-
+          {{ {'hosts': (__server_host_names + query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true)) | sort,
+              'days': __server_renewal_policy.days} }}
         __server_ca_files:
           - {path: "{{ __server_ca_directory }}/clusters", state: directory, mode: "0700"}
           - path: "{{ __server_ca_directory }}/clusters/{{ server_cluster | urlencode | replace('/', '%2F') }}.json"
@@ -36,8 +36,9 @@
     - name: TLS | Open or close the renewal port
       ansible.builtin.systemd_service:
         name: "{{ __server_ca_socket }}"
-        state: "{{ 'restarted' if __server_renewal_port else 'stopped' }}"
-        enabled: "{{ __server_renewal_port > 0 }}"
+        state: "{{ 'restarted' if __server_renewal_policy.port else 'stopped' }}"
+        enabled: "{{ __server_renewal_policy.port > 0 }}"
       when:
         - __server_ca_has_systemd and not ansible_check_mode
-        - (__server_renewal_port > 0 and __server_ca_installed is changed) or __server_ca_found.units[__server_ca_socket].active != (__server_renewal_port > 0)
+        - (__server_renewal_policy.port > 0 and __server_ca_installed is changed)
+          or __server_ca_found.units[__server_ca_socket].active != (__server_renewal_policy.port > 0)

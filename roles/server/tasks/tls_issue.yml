@@ -55,7 +55,7 @@
           - openssl
           - verify
           - -attime
-          - "{{ (now(utc=true).timestamp() | int) + (__server_renewal_before * 86400) | int }}"
+          - "{{ now().timestamp() | int + __server_renewal_policy.renew_before_seconds }}"
           - -CAfile
           - "{{ __server_tls_directory }}/ca.pem"
           - "{{ __server_tls_directory }}/cert.pem"

@@ -10,14 +10,14 @@
         content: "{{ lookup('ansible.builtin.template', 'renewal.timer.j2') }}"
         mode: "0644"
   vars:
-    __server_renewal:
-      cluster: "{{ server_cluster }}"
-      name: "{{ __server_tls_name }}"
-      host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=server_tls_ca_host) if server_tls_ca_host in groups.all else server_tls_ca_host }}"
-      port: "{{ __server_renewal_port }}"
-      days: "{{ __server_renewal_days }}"
-      renew_before_days: "{{ __server_renewal_before }}"
-      socket: "{{ '' if server_certificate_directory is defined else server_socket }}"
+    __server_renewal: >-
+      {{ {'cluster': server_cluster,
+          'name': __server_tls_name,
+          'host': lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=server_tls_ca_host) if server_tls_ca_host in groups.all else server_tls_ca_host,
+          'port': __server_renewal_policy.port,
+          'days': __server_renewal_policy.days,
+          'renew_before_days': __server_renewal_policy.renew_before_days,
+          'socket': '' if server_certificate_directory is defined else server_socket} }}
 
 - name: TLS | Start the renewal timer
   ansible.builtin.systemd_service:
@@ -36,7 +36,7 @@
     files:
       - {path: "{{ __server_ca_directory }}/managers", state: directory, mode: "0700"}
       - path: "{{ __server_ca_directory }}/managers/{{ server_cluster | urlencode | replace('/', '%2F') }}.json"
-        content: "{{ {'hosts': __server_tls_managers | unique | sort, 'days': __server_renewal_days | float} | to_nice_json }}\n"
+        content: "{{ {'hosts': __server_tls_managers | unique | sort, 'days': __server_renewal_policy.days} | to_nice_json }}\n"
         mode: "0600"
   delegate_to: "{{ server_tls_ca_host }}"
   when: __server_tls_managers is defined

@@ -37,7 +37,7 @@
           - "{{ __server_ca_directory }}/ca-key.pem"
           - -set_serial
           # Avoids a serial number file, which concurrent signings would have to share.
-          - "0x{{ (inventory_hostname ~ now(utc=true).isoformat()) | hash('sha256') | truncate(31, true, '') }}"
+          - "{{ ('0x' ~ (inventory_hostname ~ now(utc=true).isoformat()) | hash('sha256') | truncate(31, true, '')) | string }}"
           - -sha256
           - -days
           - "{{ __server_tls_days | default(lookup('lossless.mysql_ha.value', 'server_tls_days')) }}"

@@ -8,8 +8,9 @@ __server_config: /etc/my.cnf.d/zz-lossless.cnf
 __server_include_file: /etc/my.cnf
 __server_include_directory: /etc/my.cnf.d
 # Python 3.6 (RHEL 8) and PyMySQL 0.10 (RHEL 9) are too old.
+__server_appstream: "{{ lookup('lossless.mysql_ha.derived', 'appstream_python') }}"
 __server_modern: "{{ ansible_facts.distribution_major_version is version('10', '>=') }}"
-__server_python: "{{ '/usr/bin/python3' if __server_modern else '/usr/bin/python3.11' }}"
+__server_python: "{{ '/usr/bin/python3' if __server_modern else '/usr/bin/' ~ __server_appstream }}"
 __server_python_packages: "{{ __server_python_modern if __server_modern else __server_python_beside }}"
 __server_python_modern:
   - openssl
@@ -20,9 +21,9 @@ __server_python_modern:
 __server_python_beside:
   - openssl
   - policycoreutils-python-utils
-  - python3.11
-  - python3.11-PyMySQL
-  - python3.11-cryptography
+  - "{{ __server_appstream }}"
+  - "{{ __server_appstream }}-PyMySQL"
+  - "{{ __server_appstream }}-cryptography"
 __server_packages:
   distribution: "{{ ['mysql8.4-server'] if __server_modern else ['mysql-server'] }}"
   mysql_repository:

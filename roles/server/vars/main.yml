@@ -95,13 +95,12 @@ __server_mysqld_paths:
   - /usr/libexec/mysqld
 
 __server_release: "{{ ansible_facts.distribution_major_version }}"
-__server_memory: "{{ ansible_facts.memtotal_mb | int }}"
 __server_control_hosts: >-
   {{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_control_hosts')) }}
 # Each LTS series has its own repository; the innovation releases share one.
 __server_series: "{{ lookup('lossless.mysql_ha.value', 'server_mysql_series') }}"
 __server_upgrade_series: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_series') }}"
-__server_expected_series: "{{ __server_upgrade_series or __server_version.split('.')[:2] | join('.') }}"
+__server_expected_series: "{{ __server_upgrade_series or __server_version.split('.')[:2] | join('.') | string }}"
 __server_mysql_line: "{{ __server_series if __server_series in ['8.0', '8.4', '9.7'] else 'innovation' }}"
 __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' }}"
 
@@ -159,18 +158,18 @@ __server_numbered_accounts:
   - {user: "{{ server_replication_user_prefix }}", duty: replication, numbered: true}
   - {user: mysql_innodb_cluster_, duty: recovery, numbered: true}
 __server_passwords:
-  admin: "{{ server_admin_password }}"
-  manager: "{{ server_manager_password }}"
-  monitor: "{{ server_monitor_password }}"
-  reconcile: "{{ server_reconcile_password }}"
-  keeper: "{{ server_keeper_password }}"
-  clone: "{{ server_clone_password }}"
-  stream: "{{ server_stream_password }}"
-  backup: "{{ server_backup_password }}"
-  replication: "{{ server_replication_password }}"
-  recovery: "{{ server_replication_password }}"
-  group: "{{ server_group_password }}"
-  router: "{{ server_router_password }}"
+  admin: "{{ server_admin_password | string }}"
+  manager: "{{ server_manager_password | string }}"
+  monitor: "{{ server_monitor_password | string }}"
+  reconcile: "{{ server_reconcile_password | string }}"
+  keeper: "{{ server_keeper_password | string }}"
+  clone: "{{ server_clone_password | string }}"
+  stream: "{{ server_stream_password | string }}"
+  backup: "{{ server_backup_password | string }}"
+  replication: "{{ server_replication_password | string }}"
+  recovery: "{{ server_replication_password | string }}"
+  group: "{{ server_group_password | string }}"
+  router: "{{ server_router_password | string }}"
 
 __server_restart_refused: >-
   {{ inventory_hostname }} needs a restart for {{ ((__server_status.pending.keys() | list) +
@@ -178,6 +177,7 @@ __server_restart_refused: >-
   __server_status.replicas }} replicas are connected). Run the playbook lossless.mysql_ha.switchover, then run this
   playbook again. Or set server_restart_primary=true, which interrupts writes and restarts the server read-only.
 
+__server_mysql_collection: "{{ lookup('lossless.mysql_ha.derived', 'mysql_collection') }}"
 __server_app_users: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_users') }}"
 __server_own_users: >-
   {{ [server_admin_user, server_manager_user, server_monitor_user, server_reconcile_user, server_keeper_user, server_clone_user,
@@ -186,15 +186,15 @@ __server_own_prefixes: ["{{ server_replication_user_prefix }}", mysql_innodb_clu
 __server_compresses: >-
   {{ lookup('lossless.mysql_ha.value', 'mysql_ha_binlog_compression')
      and server_settings | select('search', 'binlog[-_]transaction[-_]compression$') | list | length == 0 }}
-__server_housekeeping:
-  cluster: "{{ server_cluster }}"
-  name: "{{ inventory_hostname }}"
-  socket: "{{ server_socket }}"
-  own_users: "{{ __server_own_users }}"
-  own_prefixes: "{{ __server_own_prefixes }}"
-  ignore: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ignore_warnings') }}"
-  compress: "{{ __server_compresses }}"
-  renew_before_days: "{{ __server_renewal_before }}"
+__server_housekeeping: >-
+  {{ {'cluster': server_cluster,
+      'name': inventory_hostname,
+      'socket': server_socket,
+      'own_users': __server_own_users,
+      'own_prefixes': __server_own_prefixes,
+      'ignore': lookup('lossless.mysql_ha.value', 'mysql_ha_ignore_warnings'),
+      'compress': __server_compresses,
+      'renew_before_days': __server_renewal_policy.renew_before_days} }}
 
 # The first certificate signs. During a rollover a second one is trusted too.
 __server_ca_certificates: "{{ __server_ca_pem.content | default('') | b64decode | regex_findall('(?s)-----BEGIN.*?END CERTIFICATE-----') }}"
@@ -203,7 +203,7 @@ __server_ca_python: >-
 # The certificate's name on the CA host.
 __server_tls_name: >-
   {{ inventory_hostname ~ ('' if server_certificate_directory is not defined else '@' ~ server_certificate_group) }}
-__server_renewal_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_renewal_port') }}"
+__server_renewal_policy: "{{ lookup('lossless.mysql_ha.derived', 'renewal_policy') }}"
 __server_renewal_timer: lossless-mysql-ha-renewal.timer
 # Days. The drill overrides these with fractions.
 __server_renewal_days: "{{ lookup('lossless.mysql_ha.value', 'server_tls_days') | float }}"

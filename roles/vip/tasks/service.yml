@@ -14,9 +14,9 @@
       - {path: "{{ __vip_config | dirname }}", state: directory, owner: root, group: root, mode: "0755"}
       # The keeper reads this separate file whenever it connects, so a new password needs no restart. A keeper that stops
       # releases the VIP, which disconnects every client that uses it.
-      - {path: "{{ __vip_password }}", secret: "{{ vip_keeper_password }}", owner: root, group: root, mode: "0600"}
+      - {path: "{{ __vip_password | string }}", secret: "{{ vip_keeper_password | string }}", owner: root, group: root, mode: "0600"}
       - path: "{{ __vip_config }}"
-        secret: "{{ lookup('ansible.builtin.template', 'keeper.json.j2') }}"
+        secret: "{{ lookup('lossless.mysql_ha.template_text', 'keeper.json.j2') }}"
         owner: root
         group: root
         mode: "0600"

@@ -30,7 +30,7 @@
       - {path: "{{ __witness_etc }}", state: directory, owner: root, group: "{{ __witness_user }}", mode: "0750"}
       - {path: "{{ __witness_directory }}", state: directory, owner: "{{ __witness_user }}", group: "{{ __witness_user }}", mode: "0700"}
       - path: "{{ __witness_config }}"
-        secret: "{{ lookup('ansible.builtin.template', 'witness.json.j2') }}"
+        secret: "{{ lookup('lossless.mysql_ha.template_text', 'witness.json.j2') }}"
         owner: "{{ __witness_user }}"
         group: "{{ __witness_user }}"
         mode: "0600"

@@ -24,9 +24,9 @@ __witness_restarts_for:
   - /etc/systemd/system/{{ __witness_unit }}.service
 
 __witness_accounts:
-  - {role: control, user: "{{ witness_admin_user }}", password: "{{ witness_admin_password }}"}
-  - {role: control, user: "{{ witness_manager_user }}", password: "{{ witness_manager_password }}"}
-  - {role: keeper, user: "{{ witness_keeper_user }}", password: "{{ witness_keeper_password }}"}
-  - {role: monitor, user: "{{ witness_monitor_user }}", password: "{{ witness_monitor_password }}"}
-  - {role: rejoin, user: "{{ witness_reconcile_user }}", password: "{{ witness_reconcile_password }}"}
-  - {role: replication, user: "{{ witness_replication_user_prefix }}", password: "{{ witness_replication_password }}"}
+  - {role: control, user: "{{ witness_admin_user }}", password: "{{ witness_admin_password | string }}"}
+  - {role: control, user: "{{ witness_manager_user }}", password: "{{ witness_manager_password | string }}"}
+  - {role: keeper, user: "{{ witness_keeper_user }}", password: "{{ witness_keeper_password | string }}"}
+  - {role: monitor, user: "{{ witness_monitor_user }}", password: "{{ witness_monitor_password | string }}"}
+  - {role: rejoin, user: "{{ witness_reconcile_user }}", password: "{{ witness_reconcile_password | string }}"}
+  - {role: replication, user: "{{ witness_replication_user_prefix }}", password: "{{ witness_replication_password | string }}"}

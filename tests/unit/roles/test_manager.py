@@ -38,8 +38,6 @@ def rendered(template: str, family: str = "debian", **changes: Any) -> str:
     variables: dict[str, Any] = {}
     for path in (ROLE / "defaults/main.yml", ROLE / "vars/main.yml", ROLE / f"vars/{family}.yml"):
         variables.update(loader.load_from_file(str(path), trusted_as_template=True))
-    # The lookup of its default needs the inventory (test_cluster_lookups.py).
-    variables["manager_clusters"][0]["members"] = trust_as_template("{{ mysql_ha_members }}")
     variables.update({**INVENTORY, **changes})
     text = loader.get_text_file_contents(str(ROLE / "templates" / template))
     found = Templar(loader=loader, variables=variables).template(trust_as_template(text))
