@@ -25,6 +25,7 @@ from ansible.utils.display import Display
 
 from ..module_utils import detection
 from . import schema, values, weak_secrets
+from .ansible_versions import decrypt, read_host_variable
 from .values import InvalidValue, Parser
 from .variable_types import build_parser
 
@@ -140,7 +141,7 @@ def task_value(name: str, variables: Mapping[str, Any], templar: Any, optional: 
     """Return the parsed value of a variable of the current task, from a lookup's variables."""
 
     def read(one: str) -> Any:
-        return templar.template(variables[one]) if one in variables else None
+        return decrypt(templar.template(variables[one])) if one in variables else None
 
     return value_of(name, read, str(variables.get("inventory_hostname") or ""), optional)
 
@@ -152,7 +153,7 @@ def host_value(name: str, host_vars: Mapping[str, Any], host: str) -> Any:
         # ``hostvars.get`` is unusable here: it returns an undefined marker for a missing key.
         if one not in host_vars:
             return None
-        return host_vars[one]
+        return read_host_variable(host_vars, one, host)
 
     return value_of(name, read, host)
 

@@ -5,18 +5,17 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import sys
 from pathlib import Path
 
 import pytest
 
+from lab import ansible_core
+
 from .checkout_tools import CHECKOUT, HOME, TREE, run
 from .pip_settings import write_for
 
-PYTHON = f"{sys.version_info.major}.{sys.version_info.minor}"
+PYTHON = ansible_core.python_version(ansible_core.selected())
 SANITY_TIMEOUT = 900
-# The file under which ansible-test 2.19 expects the bootstrap script that it would otherwise download.
-BOOTSTRAP = HOME / ".ansible" / "test" / "cache" / "get_pip_24_2.py"
 
 
 def test_yamllint_finds_nothing(tree: Path) -> None:
@@ -72,8 +71,12 @@ def prepare_home() -> None:
     It creates its virtual environments under HOME (which is cached), passes on only HOME and PATH, and downloads pip
     from its own site. Python bundles pip, so the bootstrap script is replaced with ensurepip.
     """
-    BOOTSTRAP.parent.mkdir(parents=True, exist_ok=True)
-    BOOTSTRAP.write_text(
-        "import ensurepip\n\nif __name__ == '__main__':\n    ensurepip.bootstrap(upgrade=True, default_pip=True)\n"
-    )
+    cache = HOME / ".ansible" / "test" / "cache"
+    cache.mkdir(parents=True, exist_ok=True)
+    prefix = Path(ansible_core.program("ansible-test")).parents[1]
+    source = next(prefix.glob("lib/*/site-packages/ansible_test/_internal/python_requirements.py"))
+    for version in re.findall(r"pip='([0-9.]+)'", source.read_text()):
+        (cache / f"get_pip_{version.replace('.', '_')}.py").write_text(
+            "import ensurepip\n\nif __name__ == '__main__':\n    ensurepip.bootstrap(upgrade=True, default_pip=True)\n"
+        )
     write_for(HOME, os.environ)

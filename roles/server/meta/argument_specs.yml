@@ -470,7 +470,7 @@ argument_specs:
   applications:
     short_description: Create the applications' databases and users on the primary
     description:
-      - Applies C(mysql_ha_databases) and C(mysql_ha_users). Needs the collection community.mysql.
+      - Applies C(mysql_ha_databases) and C(mysql_ha_users). Needs the collection ansible.mysql or community.mysql.
     options: {}
   ca_step:
     short_description: Take one step of a CA rollover on the CA host

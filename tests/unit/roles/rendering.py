@@ -16,11 +16,16 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from ansible import template
 from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar, trust_as_template
+from ansible.template import Templar
 from ansible_collections.lossless.mysql_ha.plugins.lookup import derived
+
+# snapshot.py also runs this file with ansible-core 2.16, which trusts every template.
+trust_as_template = getattr(template, "trust_as_template", str)
+_TRUSTED = {} if trust_as_template is str else {"trusted_as_template": True}
 
 CHECKOUT = Path(__file__).resolve().parents[3]
 ROLES = ("server", "replication", "vip", "manager", "consistency", "backup", "drill", "haproxy", "witness")
@@ -128,7 +133,7 @@ class Sink:
 
 
 def load(path: Path) -> Any:
-    return _LOADER.load_from_file(str(path), trusted_as_template=True)
+    return _LOADER.load_from_file(str(path), **_TRUSTED)
 
 
 @cache
@@ -151,7 +156,7 @@ def sinks(place: str) -> tuple[Sink, ...]:
     found = [sink for path in sorted(files) for sink in _of_tasks(path.name, load(path), {})]
     if place != PLAYBOOKS:
         for path in sorted(root.glob("templates/*.j2")):
-            found.append(Sink(path.name, trust_as_template(_LOADER.get_text_file_contents(str(path))), {}))
+            found.append(Sink(path.name, trust_as_template(path.read_text()), {}))
     return tuple(found)
 
 

@@ -19,7 +19,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui impor
 from ansible_collections.lossless.mysql_ha.plugins.modules import mysql_failover
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "manager"
-MEMBERS = [{"name": "db1", "host": "10.0.0.11", "port": 33062}, {"name": "db2", "host": "10.0.0.12", "port": 33062}]
+_DEFAULTS = {"port": 33062, "replication_port": 3306, "zone": "", "city": "", "priority": 100, "acknowledges": True}
+MEMBERS = [{"name": "db1", "host": "10.0.0.11", **_DEFAULTS}, {"name": "db2", "host": "10.0.0.12", **_DEFAULTS}]
 INVENTORY: dict[str, Any] = {
     "mysql_ha_members": MEMBERS,
     "mysql_ha_manager_password": "canary-manager",

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Print, as JSON, what the importable ansible-core makes of every variable, argument, condition and template."""
+
+from __future__ import annotations
+
+import datetime
+import json
+import sys
+import types
+from collections.abc import Iterator
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.plugins.loader import init_plugin_loader
+from ansible.release import __version__
+
+if __name__ == "__main__":
+    init_plugin_loader()
+
+
+from . import rendering
+from .rendering import CHECKOUT, NAME, PLAYBOOKS, Sink, trust_as_template
+
+ERROR, OMITTED = "error: ", "(omitted)"
+PLACES = (*sorted(path.name for path in (CHECKOUT / "roles").iterdir()), PLAYBOOKS)
+_LITERALS = ("1e5", "[1,2]", "0x1F", "1,2,3", "{'a':1}", "True", "1_000", "None", "8.40", "12345678")
+_MOMENT = datetime.datetime(2027, 1, 1, tzinfo=datetime.UTC)
+_WINDOW = {"from": _MOMENT, "until": _MOMENT + datetime.timedelta(hours=1)}
+INVENTORY = {
+    # Text that looks like a literal, zeros that are true as text, and dates.
+    **dict(zip(rendering.SECRETS, _LITERALS)),
+    "mysql_ha_cluster": "2027",
+    "mysql_ha_secret": "123456789012345678901234",
+    "mysql_ha_install_from": "mysql_repository",
+    "mysql_ha_vip_addresses": ["10.0.0.100"],
+    "mysql_ha_renewal_port": 0,
+    "mysql_ha_backup_hosts": "control1",
+    "mysql_ha_users": [{"name": "shop", "password": "[1,2]"}],
+    "manager_cluster_defaults": {"maintenance": [_WINDOW]},
+}
+
+
+def expressions(place: str) -> Iterator[Sink]:
+    """Yield the sinks, and one for each variable: ``where`` is then its name after a dollar sign."""
+    shared = dict(rendering.definitions(place))
+    if place == PLAYBOOKS:
+        for name in ("migration", "restore_cluster"):
+            shared.update(rendering.load(CHECKOUT / f"playbooks/vars/{name}.yml"))
+    yield from (Sink(f"${name}", value, shared) for name, value in shared.items())
+    seen = set()
+    for sink in rendering.sinks(place):
+        own = {**shared, **sink.own}
+        if sink.where.endswith(".j2"):
+            yield Sink(sink.where, sink.expression, own)
+        elif sink.module == "ansible.builtin.set_fact":
+            yield Sink(f"${sink.option}", sink.expression, own)
+        else:
+            yield Sink(sink.where, sink.expression, own, sink.module, sink.option)
+        for name, value in sink.own.items():
+            if (name, str(value)) not in seen:
+                seen.add((name, str(value)))
+                yield Sink(f"${name}", value, own)
+
+
+def render(place: str, sink: Sink) -> Any:
+    own = {
+        **sink.own,
+        "ansible_search_path": [str(CHECKOUT / (place if place == PLAYBOOKS else f"roles/{place}"))],
+        "now": types.MethodType(lambda moment, **_options: moment, _MOMENT),
+        "omit": OMITTED,
+    }
+    expression = sink.expression
+    if sink.where.endswith(".j2"):
+        expression = trust_as_template(f"{{{{ lookup('{NAME}.template_text', '{sink.where}') }}}}")
+    try:
+        return rendering.evaluated(place, expression, INVENTORY, own)
+    except AnsibleError as error:
+        return f"{ERROR}{error}"
+
+
+def main() -> None:
+    found = {}
+    for place in PLACES:
+        for number, sink in enumerate(expressions(place)):
+            if "{{" in str(sink.expression) and "'ansible.builtin.password'" not in str(sink.expression):
+                found[f"{place} {number} {sink.where}"] = render(place, sink)
+    json.dump({"version": __version__, "values": found}, sys.stdout, default=lambda date: date.isoformat())
+
+
+if __name__ == "__main__":
+    main()
