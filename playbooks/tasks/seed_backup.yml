@@ -8,6 +8,12 @@
       name: "the backup on {{ seed_host }}"
       host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=seed_host) }}"
       port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_seed_port') }}"
+      # The backup host can capture the password of any login, and has this one anyway.
+      login_user: >-
+        {{ hostvars[seed_host].backup_full_user | default('') or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_user', host=seed_host) }}
+      login_password: >-
+        {{ hostvars[seed_host].backup_full_password | default('')
+           or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_password', host=seed_host) }}
       foretold: "{{ hostvars[seed_host].seed_donor.donor }}"
   block:
     - name: Check which servers need data and whether the backup suits them

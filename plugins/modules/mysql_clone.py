@@ -76,6 +76,15 @@ options:
         description: Its port.
         type: int
         default: 3306
+      login_user:
+        description: The account with which this module reads it, of the duty V(backup).
+        type: str
+        default: lossless_backup
+      login_password:
+        description:
+          - Its password. Without it, the module logs in with O(login_user) and O(login_password), which the donor's
+            host can then capture.
+        type: str
       foretold:
         description:
           - The predicted donor, as returned by M(lossless.mysql_ha.mysql_donor). With it, check mode reports every
@@ -196,7 +205,7 @@ EXAMPLES = r"""
 - name: Clone from a restored backup, without load on any member
   lossless.mysql_ha.mysql_clone:
     recipient: db4
-    restored: {name: last night's backup, host: 192.0.2.30}
+    restored: {name: last night's backup, host: 192.0.2.30, login_password: "{{ mysql_ha_backup_password }}"}
     replicate: true
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -316,6 +325,8 @@ SPEC = dict(
             "name": {"type": "str", "required": True},
             "host": {"type": "str", "required": True},
             "port": {"type": "int", "default": 3306},
+            "login_user": {"type": "str", "default": "lossless_backup"},
+            "login_password": {"type": "str", "no_log": True},
             "foretold": {
                 "type": "dict",
                 "options": {
@@ -361,6 +372,7 @@ def work(params, check_mode, warn):
             pause_after=params["pause_after"],
             under_way=begun,
             restored=_restored(params, restored) if restored else None,
+            restored_login=glue.login({**params, **restored}) if restored and restored["login_password"] else None,
             predicted_donor=PredictedDonor.of(restored["foretold"]) if restored and restored["foretold"] else None,
         ),
         DesiredState(

@@ -54,6 +54,7 @@ class Request:
     * ``replicate``: make the recipient replicate from the primary afterwards.
     * ``free``: free bytes on its data volume, if known.
     * ``restored``: the address of a restored backup to clone instead of a member. It does not count as a member.
+    * ``restored_login``: the account that reads that donor. A login reveals its password to the donor's host.
     * ``predicted_donor``: the predicted state of that donor, for check mode before it exists.
     * ``pause_after``: seconds after which to return while the copy continues; 0 waits for its end.
     * ``under_way``: the value of such an early return, to continue from.
@@ -68,6 +69,7 @@ class Request:
     pause_after: float = 0.0
     under_way: Optional[PreparedClone] = None
     restored: Optional[Member] = None
+    restored_login: Optional[Login] = None
     predicted_donor: Optional[PredictedDonor] = None
 
 
@@ -156,7 +158,10 @@ class _Seeding:
         self._cluster = cluster
         self._connect_timeout = connect_timeout
         asked = (*self._members, *([request.restored] if request.restored else ()))
-        self._pool = Members(asked, login, settings={"lock_wait_timeout": 5}, connect_within=connect_timeout)
+        logins = {request.restored.name: request.restored_login or login} if request.restored else None
+        self._pool = Members(
+            asked, login, settings={"lock_wait_timeout": 5}, connect_within=connect_timeout, logins=logins
+        )
         self._line = ""
         self._seen = Progress()
 

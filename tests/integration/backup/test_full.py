@@ -8,6 +8,7 @@ its package removes the MySQL server.
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import os
 import subprocess
@@ -396,7 +397,7 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     donor |= {"ca": "/scratch/ca.pem"}
     if scratch.of_installation():
         donor["program"] = f"{installation.CURRENT}/bin/mysqld"
-    restored = {"name": "the backup", "host": address}
+    restored = {"name": "the backup", "host": address, "login_password": PASSWORD}
     copy: dict[str, Any] = {"recipient": "s3", "cluster": "scratch", "replicate": True, "ca_cert": ca}
     copy |= {
         "members": [server.as_member() for server in (cluster.s1, cluster.s2, s3)],
@@ -419,6 +420,10 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     assert made["changed"] and not again["changed"] and again["donor"] == made["donor"], (made, again)
     assert cloned["donor"] == "the backup" and cloned["following"], cloned
     assert GtidSet.parse(cloned["position"]["gtid_executed"]) == GtidSet.parse(made["donor"]["gtid_executed"])
+    login = Login("lossless_backup", PASSWORD, ca=ca)
+    with contextlib.closing(Session.connect("the backup", address, 3306, login, within=30)) as session:
+        logins = {row["USER"] for row in session.query("SELECT USER FROM performance_schema.users", within=30)}
+    assert "lossless_clone" in logins and "lossless_admin" not in logins
     s3.catches_up(cluster.s1)
     assert not GtidSet.parse(str(s3.value("@@GLOBAL.gtid_executed"))).of([s3.uuid()])
     assert not s3.sql("SELECT User FROM mysql.user WHERE User LIKE 'lossless_restore%'")
