@@ -37,7 +37,7 @@
 
     - name: Show the result
       ansible.builtin.debug:
-        msg: "{{ migration_step.obstacles + ['Rows, accounts and grants are compared without --check.', migration_step.writes] }}"
+        msg: "{{ migration_stored.obstacles + ['Rows, accounts and grants are compared without --check.', migration_stored.writes] }}"
   always:
     - name: Delete the temporary directory
       ansible.builtin.file:

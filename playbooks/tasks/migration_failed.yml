@@ -15,7 +15,8 @@
     migration_undo: To make the source writable after an interrupted cutover, run the playbook lossless.mysql_ha.migrate_back.
     migration_earlier: >-
       {{ 'IT IS NOT KNOWN WHICH SIDE TAKES THE WRITES. ' ~ migration_undo if migration_moves_writes | default(false)
-         else migration_last.writes | default('This run has not changed which side takes the writes. ' ~ migration_undo) }}
+         else migration_last.writes | default(migration_stored.writes)
+         | default('This run has not changed which side takes the writes. ' ~ migration_undo) }}
     migration_writes: >-
       {{ migration_last.writes if migration_is_settled | default(false)
          else ansible_failed_result.evidence.writes | default(migration_earlier) }}

@@ -16,6 +16,7 @@
 
 - name: Describe the server
   ansible.builtin.set_fact:
+    migration_interpreter: "{{ server_python }}"
     migration_target: >-
       {{ {'name': inventory_hostname,
           'version': restore_inspected.host.version or (__server_series if server_install_from is search('_repository$')

@@ -3,7 +3,12 @@
 restore_is_migration: true
 restore_source_cluster: migration source
 
-# The result of the latest step.
+# The steps that log in to the members run on the first primary, which keeps the checkpoint from then on.
+migration_runner: "{{ ([migration_stored.checkpoint.primary | default('')] + restore_hosts) | select('in', restore_hosts) | first }}"
+migration_into: "/var/lib/lossless-mysql-ha-migration/{{ restore_into | basename }}"
+
+# The results of the latest step on the backup host, and of the latest on that member.
+migration_stored: "{{ hostvars[restore_source].migration_backup_result | default({}) }}"
 migration_last: "{{ hostvars[restore_source].migration_result | default({}) }}"
 migration_is_open: "{{ migration_last.checkpoint.phase | default('') in ['registered', 'finished'] }}"
 migration_prepares: "{{ not ansible_check_mode and restore_registers }}"

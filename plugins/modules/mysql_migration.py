@@ -11,11 +11,15 @@ short_description: Copy a server outside the inventory, replicate from it, and t
 version_added: 0.1.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
-  - Runs one step of the playbooks C(migrate_in) and C(migrate_back) on the backup host. Use those instead.
+  - Runs one step of the playbooks C(migrate_in) and C(migrate_back). Use those instead.
+  - V(copied), V(recorded) and V(handed_over) run on the backup host, and need no password of the members. The other
+    steps run on a database host.
 options:
   state:
     description:
       - V(copied) checks the source and copies it into O(directory).
+      - V(recorded) updates this host's checkpoint from O(checkpoint_copy), and returns it.
+      - V(handed_over) also deletes this host's copies of the data, once the members are seeded.
       - V(attached) lets the seeded members replicate from the source.
       - V(prepared) tests the connections of the future cluster, and records that its services are deployed.
       - V(replicating) attaches the members, and compares all accounts and rows.
@@ -26,7 +30,8 @@ options:
       - V(reversible) checks that a rollback would lose nothing.
       - V(rolled_back) gives the writes back to the source.
     type: str
-    choices: [copied, attached, prepared, replicating, cut_over, settled, finished, reversible, rolled_back]
+    choices: [copied, recorded, handed_over,
+              attached, prepared, replicating, cut_over, settled, finished, reversible, rolled_back]
     required: true
   source_host:
     description: The address of the source.
@@ -65,6 +70,10 @@ options:
     required: true
   run_id:
     description: The ID in that checkpoint, or for V(copied) the ID of a run that is not to be resumed.
+    type: str
+    default: ""
+  checkpoint_copy:
+    description: RV(checkpoint_copy) from the other host. It replaces this host's checkpoint, unless that is later.
     type: str
     default: ""
   server_uuids:
@@ -114,7 +123,7 @@ extends_documentation_fragment:
 notes:
   - "Grants: those of the duty V(admin) of M(lossless.mysql_ha.mysql_account) on the members. A refusal names those that
     the account on the source lacks."
-  - In check mode, V(copied) fails for any obstacle, V(reversible) runs, and the others do nothing.
+  - In check mode, V(copied) fails for any obstacle, V(reversible) and V(recorded) read, and the others do nothing.
 seealso:
   - module: lossless.mysql_ha.mysql_restore_cluster
 """
@@ -163,6 +172,10 @@ checkpoint:
   description: The checkpoint, with the source's final GTID set.
   type: dict
   returned: except for V(copied), V(prepared) and V(reversible)
+checkpoint_copy:
+  description: This host's checkpoint, encoded for O(checkpoint_copy); empty if it has none.
+  type: str
+  returned: success
 code:
   description: A stable identifier of the first reason.
   type: str
@@ -184,7 +197,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_code
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.run import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import fencing, rollback, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration import checkpoint_copy, fencing, rollback, run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.migration.model import Migration, OnProgress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import long_step
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
@@ -206,7 +219,7 @@ SPEC: dict[str, Any] = {
     **glue.REPLICATION_SPEC,
     **glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
-    "state": {"type": "str", "choices": ["copied", "attached", *STEPS], "required": True},
+    "state": {"type": "str", "choices": ["copied", "recorded", "handed_over", "attached", *STEPS], "required": True},
     "source_host": {"type": "str", "required": True},
     "source_port": {"type": "int", "default": 3306},
     "source_user": {"type": "str", "required": True},
@@ -217,6 +230,7 @@ SPEC: dict[str, Any] = {
     "key_file": {"type": "path", "no_log": False},
     "into": {"type": "path", "required": True},
     "run_id": {"type": "str", "default": ""},
+    "checkpoint_copy": {"type": "str", "default": ""},
     "server_uuids": {"type": "list", "elements": "str", "default": []},
     "targets": {"type": "list", "elements": "dict", "default": []},
     "timeline": {"type": "int", "default": 1},
@@ -249,18 +263,24 @@ def migration_of(params: Mapping[str, Any]) -> Migration:
 
 def run_step(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> glue.Outcome:
     migration, state = migration_of(params), params["state"]
+    given = checkpoint_copy.unpack(params["checkpoint_copy"])
 
     def work(on_progress: OnProgress) -> dict[str, Any]:
         if state == "copied":
             hosts, uuids = params["targets"], params["server_uuids"]
             return run.copy_source(migration, hosts, uuids, params["run_id"], on_progress, check_only=check_mode)
-        checkpoint = run.read_checkpoint(migration, params["run_id"])
+        if not check_mode:
+            checkpoint_copy.store(migration.file, given)
+        checkpoint = run.read_checkpoint(migration, params["run_id"], given)
         if state == "attached":
             return run.attach(migration, checkpoint, on_progress, params["timeline"])
         return STEPS[state](migration, checkpoint, on_progress)
 
     try:
-        if check_mode:
+        if state in ("recorded", "handed_over"):
+            deletes = state == "handed_over" and not check_mode
+            values = run.record(migration, None if check_mode else given, deletes_copies=deletes)
+        elif check_mode:
             values = work(lambda _line: None) if state in ("copied", "reversible") else {}
         else:
             directory = progress_directory(f"{params['into']}-{state}")
@@ -270,6 +290,7 @@ def run_step(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], 
         raise
     if "under_way" not in values:
         values["writes"] = fencing.describe_writes(migration)
+        values["checkpoint_copy"] = checkpoint_copy.pack(migration.file.read())
     for warning in values.pop("warnings", ()):
         warn(warning)
     return glue.Outcome(values.pop("changed", True), values)

@@ -70,7 +70,7 @@ def writable_members(migration: Migration) -> tuple[list[str], list[str]]:
 
 def describe_writes(migration: Migration) -> str:
     """Ask both sides, and say in a sentence which of them takes the writes."""
-    writable, unreachable = writable_members(migration)
+    writable, unreachable = writable_members(migration) if migration.reaches_members else ([], [])
     try:
         with migration.connect() as session:
             source = "read-only" if session.one("SELECT @@read_only AS on_", within=QUICKLY)["on_"] else "writable"
@@ -78,6 +78,8 @@ def describe_writes(migration: Migration) -> str:
         source = "unreachable"
     if source == "writable":
         return "The source takes the writes." + (f" {', '.join(writable)} is writable too." if writable else "")
+    if not migration.reaches_members:
+        return f"The source is {source}." + (f" To undo a cutover, run {BACK}." if source == "read-only" else "")
     if writable:
         return f"The cluster takes the writes, on {', '.join(writable)}. The source is {source}."
     members = f"no member is writable{''.join(f', {name} is unreachable' for name in unreachable)}"

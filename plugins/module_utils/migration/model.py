@@ -38,6 +38,8 @@ INTERNAL = "internal"
 """The GTIDs of abandoned cutovers, which changed no application data and which the source lacks."""
 EVENTS = "events"
 """The events that a rollback must enable on the source."""
+SEQUENCE = "sequence"
+"""Counts the changes, to tell which of two copies of the checkpoint is the later one."""
 
 OnProgress = Callable[[str], None]
 
@@ -68,12 +70,18 @@ class Migration:
     replicates_back: bool = False
 
     @property
+    def reaches_members(self) -> bool:
+        """Return whether this host can log in to the members. The backup host cannot."""
+        return bool(self.admin.password or self.admin.cert)
+
+    @property
     def file(self) -> CheckpointFile:
         return CheckpointFile(self.into)
 
     def record(self, checkpoint: Checkpoint, restored: dict[str, Any], **fields: Any) -> Checkpoint:
         """Store the checkpoint with these keys and fields changed."""
-        return self.file.write(checkpoint, restored={**checkpoint.restored, **restored}, **fields)
+        sequence = checkpoint.restored.get(SEQUENCE, 0) + 1
+        return self.file.write(checkpoint, restored={**checkpoint.restored, **restored, SEQUENCE: sequence}, **fields)
 
     def connect(self) -> contextlib.closing[Session]:
         """Connect to the source."""

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The steps of a migration, in the order of the playbooks. They run on the backup host, and each can be repeated.
+"""The steps of a migration, in the order of the playbooks. Each can be repeated.
 
 The source is copied into a temporary repository, from which ``recovery`` seeds the members as for a copy of another
 cluster. They then replicate from the source, read-only and not yet a cluster, until ``cutover`` opens them.
+
+The copy is made on the backup host. The steps that log in to the members run on the first primary.
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ import functools
 import glob
 import os
 import shutil
-from typing import Any, Mapping, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from ..backup import manifest
 from ..backup.full import run as backup
@@ -22,7 +24,7 @@ from ..gtid import GtidSet
 from ..recovery import run as recovery
 from ..recovery.checkpoint_file import progress
 from ..recovery.model import SEEDED, STARTED, Checkpoint
-from . import channel, cutover, fencing, obstacle, reverse, review, rollback
+from . import channel, checkpoint_copy, cutover, fencing, obstacle, reverse, review, rollback
 from .model import ATTACHED, INTERNAL, PREPARED, STALL, Migration, OnProgress
 
 _LAG_FOR_COMPARISON = 10.0
@@ -45,7 +47,8 @@ def copy_source(
     """
     earlier, seeded = migration.file.read(), False
     if earlier and earlier.phase != STARTED and set(earlier.members.values()) & set(uuids):
-        earlier = earlier if check_only else cutover.settle(migration, earlier.run_id)
+        if migration.reaches_members and not check_only:
+            earlier = cutover.settle(migration, earlier.run_id)
         seeded = earlier.run_id != again
         if seeded and earlier.phase != SEEDED:
             return {"changed": False, "obstacles": ["The cutover is done."]}
@@ -62,12 +65,32 @@ def copy_source(
     return {**result, "warnings": [each for each in plan.warnings if each != PRIMARY_UNKNOWN]}
 
 
-def read_checkpoint(migration: Migration, run_id: str) -> Checkpoint:
+def record(migration: Migration, given: Optional[Checkpoint], *, deletes_copies: bool) -> dict[str, Any]:
+    """Update the backup host's checkpoint from the member's copy, if that is of the same run, and return it."""
+    own = migration.file.read()
+    if own is None:
+        return {"changed": False, "checkpoint": {}}
+    changed = given is not None and given.run_id == own.run_id and checkpoint_copy.store(migration.file, given)
+    if deletes_copies and own.phase == SEEDED:
+        _delete_copies(migration)
+    return {**progress(migration.file.of_run(own.run_id)), "changed": changed}
+
+
+def _delete_copies(migration: Migration) -> None:
+    migration.file.remove_donor()
+    if os.path.exists(os.path.join(migration.copy.directory, "repository.json")):
+        # This refuses the repository of a cluster.
+        Repository.open(migration.copy.directory, migration.copy.cluster)
+        shutil.rmtree(migration.copy.directory)
+
+
+def read_checkpoint(migration: Migration, run_id: str, given: Optional[Checkpoint] = None) -> Checkpoint:
     """Return the checkpoint of a migration whose members have their data; without an ID, that of the last one.
 
+    :param given: the backup host's copy.
     :raises HaError: ``migration_unprepared``, ``restore_superseded``.
     """
-    found = migration.file.of_run(run_id) if run_id else migration.file.read()
+    found = migration.file.of_run(run_id) if run_id else checkpoint_copy.choose_latest(migration.file.read(), given)
     if found is None or found.phase == STARTED:
         message = f"no migration has seeded the members, according to {migration.into}.json"
         raise HaError("migration_unprepared", message, next_step="Run the whole playbook lossless.mysql_ha.migrate_in.")
@@ -82,13 +105,15 @@ def attach(migration: Migration, checkpoint: Checkpoint, on_progress: OnProgress
     checkpoint = cutover.settle(migration, checkpoint.run_id)
     if checkpoint.phase != SEEDED:
         return {**progress(checkpoint), "changed": False}
+    if writable := fencing.writable_members(migration)[0]:
+        raise HaError(
+            "migration_differs",
+            f"{', '.join(writable)} takes writes, although {migration.into}.json records no cutover",
+            next_step="If the cluster is in use, the migration is over: use site. Otherwise set super_read_only there.",
+        )
     if not checkpoint.restored.get(ATTACHED):
         checkpoint = migration.record(checkpoint, {ATTACHED: True}, timeline=timeline)
-    migration.file.remove_donor()
-    if os.path.exists(os.path.join(migration.copy.directory, "repository.json")):
-        # This refuses the repository of a cluster.
-        Repository.open(migration.copy.directory, migration.copy.cluster)
-        shutil.rmtree(migration.copy.directory)
+    _delete_copies(migration)
     with migration.connect() as source, migration.sessions() as members:
         attached = [channel.attach_member(each, migration.source, migration.login) for each in members]
         on_progress("waiting for the members to catch up")
@@ -101,7 +126,8 @@ def prepare(migration: Migration, checkpoint: Checkpoint, _on_progress: OnProgre
     with fencing.exclusive(migration):
         checkpoint = migration.file.of_run(checkpoint.run_id)
         cutover.check(migration, checkpoint)
-        migration.record(checkpoint, {PREPARED: True})
+        if not checkpoint.restored.get(PREPARED):
+            migration.record(checkpoint, {PREPARED: True})
     return {"changed": not checkpoint.restored.get(PREPARED)}
 
 

@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.action.mysql_restore_cluster 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import password_hash
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.variables import VARIABLES, validation_errors
 
-from .rendering import CHECKOUT, PLAYBOOKS, evaluated, load, sinks
+from .rendering import CHECKOUT, PLAYBOOKS, evaluated, identifiers, load, sinks
 
 SECRETS = {name for name, variable in VARIABLES.items() if variable.secret}
 
@@ -86,6 +86,26 @@ def test_a_cluster_restore_sends_the_backup_host_only_hashes(monkeypatch):
     assert archived["passwords"] == {"stream": "its own"} and "canary" not in f"{archived}{restored}"
     (stored,) = restored["password_hashes"]["admin"]
     assert password_hash.compute("canary", password_hash.setting_of(stored)) == stored
+
+
+def test_playbooks_give_the_backup_host_no_password_of_the_members():
+    def secrets(value):
+        return identifiers(value) & {*SECRETS, "__server_passwords", "connection"}
+
+    found = sinks(PLAYBOOKS)
+    there = re.compile("restore_source|donor_host|backup_host|lossless-mysql-backup")
+    placed = (each for each in found if each.where.endswith(("delegate_to", "become_user")))
+    tasks = {each.where.rpartition(": ")[0] for each in placed if there.search(each.expression)}
+    arguments = [each for each in found if each.where.rpartition(": ")[0] in tasks]
+    assert {(each.module.rpartition(".")[2], name) for each in arguments for name in secrets(each.expression)} == {
+        ("mysql_migration", "mysql_ha_source_password"),
+        ("mysql_restore_cluster", "__server_passwords"),  # as hashes
+    }
+    # A login to its clone donor reveals the password too.
+    (seeding,) = load(CHECKOUT / "playbooks/tasks/seed_backup.yml")
+    password = seeding["vars"]["seed_restored"]["login_password"]
+    assert evaluated(PLAYBOOKS, password, {"seed_host": "app1"}) == "backup secret"
+    assert evaluated(PLAYBOOKS, password, {"seed_host": "app1", "backup_full_password": "own"}) == "own"
 
 
 def test_a_password_can_be_compared_with_a_native_hash():

@@ -1,0 +1,7 @@
+---
+security_fixes:
+  - >-
+    ``migrate_in``, ``migrate_back`` and seeding from a backup no longer give the backup host the admin password. After
+    the copy, a migration runs on the first primary, with a checkpoint in ``/var/lib/lossless-mysql-ha-migration``. If
+    you have used them with an earlier release, rotate the admin, reconcile and replication passwords. In your own tasks,
+    set ``restored.login_password`` of ``mysql_clone``.
