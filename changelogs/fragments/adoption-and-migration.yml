@@ -5,3 +5,5 @@ security_fixes:
     the copy, a migration runs on the first primary, with a checkpoint in ``/var/lib/lossless-mysql-ha-migration``. If
     you have used them with an earlier release, rotate the admin, reconcile and replication passwords. In your own tasks,
     set ``restored.login_password`` of ``mysql_clone``.
+minor_changes:
+  - "``migrate_in`` and ``migrate_back`` accept and compare tables without a primary key, except for an InnoDB Cluster."

@@ -38,6 +38,26 @@ def cut_over(stage: Stage) -> Iterator[Check]:
     yield checks.backup_verified(stage.playbooks.run("restore_verification"))
 
 
+def without_key(stage: Stage) -> Iterator[Check]:
+    """There, back and there again, with a busy table that has no key."""
+    migration, servers = Migration(stage), stage.servers
+    stage.hosts.sql(migration.source, "SET sql_require_primary_key = OFF; ALTER TABLE shop.orders DROP PRIMARY KEY")
+    with migration.application as application:
+        migration.seed()
+        # The backup host's checkpoint does not learn of this cutover.
+        killed = migration.cut_over(may_fail=True, kill_when=migration.is_fenced, **_killed_at("detached"))
+        stage.playbooks.run("migrate_back")
+        yield application.moved(killed.began, SOURCE)
+        migration.cut_over(mysql_ha_replicate_back=True)
+        stage.playbooks.run("migrate_back")
+        yield application.is_on(stage.hosts, migration.source)
+        migration.cut_over()
+        yield application.moved(killed.began, SOURCE, CLUSTER, SOURCE, CLUSTER)
+    yield application.is_on(stage.hosts, *servers.names)
+    migration.drop_accounts_and_events()
+    yield settled("replicated", servers.problems, f"{len(servers.names)} members")
+
+
 def into_group(stage: Stage) -> Iterator[Check]:
     migration, servers = Migration(stage), stage.servers
     with migration.application as application:

@@ -90,6 +90,7 @@ class Request:
     :param state: ``under_way`` from the previous invocation.
     :param record: record on the primary which replicas differ. A failure to do so is in the report's ``unrecorded``.
     :param not_errant: transactions that a replica may have although the primary lacks them.
+    :param keeps_applying: mode ``snapshot`` stops no applier, and blocks commits until the replica has caught up.
     :param backup: the replica is a copy of this backup. The checkpoint then applies to any later copy of it, and
         ``primary`` may be any member that the copy replicates from.
     """
@@ -116,6 +117,7 @@ class Request:
     record: bool = False
     not_errant: GtidSet = EMPTY
     backup: str = ""
+    keeps_applying: bool = False
 
 
 Log = Callable[[str], None]
@@ -584,7 +586,9 @@ class _Run:
         """Compare each replica in turn with the primary, in snapshots at the same GTID set."""
         request = self._request
         found = list(stopped.values())
-        admins = Members(request.members, admin, connect_within=request.connect_timeout, logs=False)
+        admins = Members(
+            request.members, admin, connect_within=request.connect_timeout, logins=request.logins, logs=False
+        )
         try:
             for name in names:
                 try:
@@ -622,7 +626,8 @@ class _Run:
             lambda: admins.session(name),
             statement=self._limits.statement,
             catch_up=self._limits.catch_up,
-            in_group=name in self._in_group,
+            in_group=name in self._in_group or self._request.keeps_applying,
+            not_errant=self._request.not_errant,
             clock=self._clock,
             sleep=self._sleep,
         ) as held:

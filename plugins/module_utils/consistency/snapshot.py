@@ -20,7 +20,7 @@ from contextlib import contextmanager
 from typing import Any, Callable, Iterator, Mapping, Sequence
 
 from ..errors import HaError
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
 from ..replication import repoint
 from ..server.deadline import Deadline
@@ -94,6 +94,7 @@ def at_one_gtid(
     statement: float,
     catch_up: float,
     in_group: bool = False,
+    not_errant: GtidSet = EMPTY,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> Iterator[Snapshots]:
@@ -104,7 +105,8 @@ def at_one_gtid(
     :param primary_admin: a session that may take the global read lock (RELOAD).
     :param replica_admin: returns a session that may stop the applier (REPLICATION_SLAVE_ADMIN), reconnecting if needed.
     :param catch_up: seconds for the replica to reach the GTID set.
-    :param in_group: both are members of a replication group.
+    :param in_group: both are members of a replication group, or the applier must keep running for another reason.
+    :param not_errant: with ``in_group``, transactions that only the replica may have.
     :raises HaError: ``snapshot_not_locked``, ``errant_transactions``, ``replica_late``, ``replica_stands_still``,
         ``applier_still_on``, ``replica_moved``: the applier is back in its previous state. ``applier_left_stopped``,
         ``applier_broken``: the applier is not running.
@@ -114,7 +116,7 @@ def at_one_gtid(
         primary_tables = _innodb_tables(primary, statement)
         if in_group:
             replica_tables = _innodb_tables(replica, statement)
-            gtids = _open_in_group(primary, replica, primary_admin, statement, catch_up, sleep)
+            gtids = _open_in_group(primary, replica, primary_admin, statement, catch_up, sleep, not_errant)
         else:
             with _applier_stopped(
                 primary, replica_admin, statement=statement, catch_up=catch_up, clock=clock, sleep=sleep
@@ -221,7 +223,13 @@ def _restart_applier(
 
 
 def _open_in_group(
-    primary: Session, member: Session, admin: Session, statement: float, catch_up: float, sleep: Callable[[float], None]
+    primary: Session,
+    member: Session,
+    admin: Session,
+    statement: float,
+    catch_up: float,
+    sleep: Callable[[float], None],
+    not_errant: GtidSet,
 ) -> str:
     """Open both snapshots while the primary's commits are blocked; return their GTID set."""
     if not wait_executed(member, executed(primary, within=statement), timeout=catch_up, statement=statement):
@@ -231,7 +239,7 @@ def _open_in_group(
         if not wait_executed(member, gtids, timeout=LOCK_TIMEOUT, statement=statement):
             raise _lagging_error(member.name, f"the primary's last transactions within {LOCK_TIMEOUT} s")
         member.execute(START_SNAPSHOT, within=statement)
-        if moved := read_executed(member, within=statement) - GtidSet.parse(gtids):
+        if moved := read_executed(member, within=statement) - GtidSet.parse(gtids) - not_errant:
             raise HaError(
                 "replica_moved",
                 f"cannot take a snapshot on {member.name}: it has applied {moved}, which the primary lacks",

@@ -8,8 +8,10 @@ import re
 from typing import Collection, Iterator, Mapping, Optional, Sequence
 
 from ..backup.manifest import CLONE, MYSQLDUMP
+from ..group.preflight import check_tables
+from ..group.state import SINGLE_PRIMARY, Tables
 from ..server.dialect import Dialect, version_tuple
-from ..server.unfit_tables import listed
+from ..server.unfit_tables import UnfitTables, check_engines, listed
 from ..upgrade import checks as upgrade
 from ..upgrade.series import series_between
 from . import settings
@@ -88,10 +90,21 @@ class Target:
 
 
 def find_obstacles(
-    source: SourceFacts, targets: Sequence[Target], method: str, *, copies: bool, replicates_back: bool
+    source: SourceFacts,
+    targets: Sequence[Target],
+    method: str,
+    *,
+    copies: bool,
+    replicates_back: bool,
+    is_group: bool = False,
 ) -> list[Obstacle]:
     """Return every obstacle. ``copies``: the source is still to be copied, with ``method``."""
-    found = [*_access(source, replicates_back), *_binlog(source), *_topology(source, targets), *_tables(source)]
+    found = [
+        *_access(source, replicates_back),
+        *_binlog(source),
+        *_topology(source, targets),
+        *_tables(source, is_group),
+    ]
     found += _method(source, method) if copies else ()
     found += check_as_replica(source) if replicates_back else ()
     found += settings.compare(source.settings, {each.name: each.settings for each in targets})
@@ -159,17 +172,23 @@ def _topology(source: SourceFacts, targets: Sequence[Target]) -> Iterator[Obstac
             yield Obstacle(f"{each.name} has the source's server_id", "Set another mysql_ha_server_id for it.")
 
 
-def _tables(source: SourceFacts) -> Iterator[Obstacle]:
-    if source.not_innodb:
+def _tables(source: SourceFacts, is_group: bool) -> Iterator[Obstacle]:
+    """Yield what the cluster's topology refuses, with the statements that fix it."""
+    tables = Tables(not_innodb=tuple(source.not_innodb), without_key=tuple(source.without_primary_key))
+    reasons = (
+        check_tables(tables, SINGLE_PRIMARY) if is_group else check_engines(UnfitTables(not_innodb=tables.not_innodb))
+    )
+    refused = {each.code for each in reasons}
+    if "tables_not_innodb" in refused:
         yield Obstacle(
             f"tables are not InnoDB: {listed(source.not_innodb)}",
             "Convert them on the source, which blocks writes to each meanwhile:",
             [f"ALTER TABLE {table} ENGINE = InnoDB" for table in source.not_innodb],
         )
-    if source.without_primary_key:
+    if "tables_without_primary_key" in refused:
         key = "my_row_id BIGINT UNSIGNED NOT NULL AUTO_INCREMENT INVISIBLE PRIMARY KEY"
         yield Obstacle(
-            f"tables have no primary key: {listed(source.without_primary_key)}",
+            f"tables have no primary key, which an InnoDB Cluster needs: {listed(source.without_primary_key)}",
             "Add one on the source. If a table has no AUTO_INCREMENT column or partitions, an invisible one works:",
             [f"ALTER TABLE {table} ADD COLUMN {key}" for table in source.without_primary_key],
         )

@@ -3,10 +3,13 @@
 
 from __future__ import annotations
 
+import dataclasses
+import sys
 import time
 from typing import Any, Mapping, Sequence
 
 from ..backup.manifest import MYSQLDUMP
+from ..consistency import findings
 from ..consistency import run as comparison
 from ..consistency.report import formatting
 from ..errors import HaError
@@ -37,7 +40,9 @@ def _obstacles(
 ) -> list[Obstacle]:
     method = migration.copy.options.method
     found = facts.read_source(source, [each.release for each in targets], floats=copies and method == MYSQLDUMP)
-    return preflight.find_obstacles(found, targets, method, copies=copies, replicates_back=migration.replicates_back)
+    return preflight.find_obstacles(
+        found, targets, method, copies=copies, replicates_back=migration.replicates_back, is_group=not migration.desired
+    )
 
 
 def require_no_obstacles(migration: Migration) -> None:
@@ -72,6 +77,9 @@ def compare_rows(
 ) -> str:
     """Compare all rows, and return the result in one line.
 
+    A table without a key is one checksum, which never matches while the table is being written to. Such a table is
+    compared again in snapshots, which block the primary's commits for a moment.
+
     :param internal: the GTIDs that only the replicas may have.
     :raises HaError: ``migration_differs``.
     """
@@ -84,8 +92,20 @@ def compare_rows(
         now=time.time(),
         logins={migration.source.name: migration.login},
         not_errant=internal,
+        limits=comparison.Limits(statement=STALL, rows_without_key=sys.maxsize),
     )
     report = comparison.run(request, log=on_progress)
+    left = formatting.found(report)
+    if (
+        left
+        and report["finished"]
+        and all((each.about, each.code) == (formatting.TABLE, "rows_restless") for each in left)
+    ):
+        busy = tuple(sorted({each.name for each in left}))
+        request = dataclasses.replace(
+            request, modes=(findings.SNAPSHOT,), include=busy, admin=migration.admin, keeps_applying=True
+        )
+        report = comparison.run(request, log=on_progress)
     if not formatting.passed(report):
         raise HaError(
             "migration_differs",

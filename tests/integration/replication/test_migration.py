@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import threading
 
 import pytest
 import scratch
@@ -195,6 +197,62 @@ def test_application_write_is_found_at_the_end_of_an_internal_transaction(setup,
         assert not cluster_writes.find_application_write(session, internal)
         assert "shop.t" in cluster_writes.find_application_write(session, internal | mixed)
         assert "statement" in cluster_writes.find_application_write(session, similar)
+
+
+@contextlib.contextmanager
+def logging_on(server):
+    ends = threading.Event()
+
+    def write():
+        with server.connected() as connection:
+            while not ends.wait(0.02):
+                connection.cursor().execute("INSERT INTO shop.log VALUES ('again')")
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        yield
+    finally:
+        ends.set()
+        writer.join()
+
+
+@pytest.mark.long
+def test_busy_table_without_a_key_is_compared_in_both_directions(setup, capsys):
+    setup.source.sql(
+        "CREATE TABLE shop.log (line TEXT) STATS_AUTO_RECALC = 0",
+        "INSERT INTO shop.log VALUES ('twice'), ('twice'), (NULL)",
+        *["INSERT INTO shop.log SELECT * FROM shop.log"] * 15,
+        "UPDATE mysql.innodb_table_stats SET n_rows = 5000000 WHERE table_name = 'log'",
+        "FLUSH LOCAL TABLES shop.log",
+        "/*!80030 SET sql_generate_invisible_primary_key = ON */",
+        "CREATE TABLE shop.generated_key (n INT)",
+    )
+    for each in (setup.source, *setup.servers):
+        each.sql("SET GLOBAL sql_require_primary_key = ON")
+    with logging_on(setup.source):
+        setup.source.sql("SET sql_log_bin = 0", "DELETE FROM shop.log WHERE line = 'twice' LIMIT 1")
+        assert "differ from" in setup.refused(run.replicate, "migration_differs").message
+    setup.source.sql("SET sql_log_bin = 0", "INSERT INTO shop.log VALUES ('twice')")
+    setup.step(run.cut_over)
+    run.reverse.start(setup.migration)
+    setup.servers[0].sql("DELETE FROM shop.log WHERE line IS NULL LIMIT 9")
+    capsys.readouterr()
+    with logging_on(setup.servers[0]):
+        assert "identical" in setup.step(run.rollback.verify)["comparison"]
+    assert "in a snapshot" in capsys.readouterr().out
+    setup.step(run.roll_back)
+    with logging_on(setup.source):
+        assert "identical" in setup.step(run.replicate)["comparison"]
+    setup.source.sql("DROP TABLE shop.log")
+    for each in (setup.source, *setup.servers):
+        each.sql("SET GLOBAL sql_require_primary_key = DEFAULT")
+
+
+def test_outdated_checkpoint_does_not_attach_a_writable_member(setup):
+    setup.servers[0].sql("SET GLOBAL read_only = OFF")
+    setup.refused(run.attach, "migration_differs")
+    setup.servers[0].sql("SET GLOBAL super_read_only = ON")
 
 
 def test_cutover_waits_for_a_setting(setup):

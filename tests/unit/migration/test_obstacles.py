@@ -14,10 +14,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.upgrade.checks i
 OLD = {"version": "8.0.40"}
 
 
-def find(source, method="clone", back=False, **target):
+def find(source, method="clone", back=False, is_group=False, **target):
     facts = preflight.SourceFacts(**{"version": "8.4.2", "plugins": {"clone": True}, **source})
     targets = [preflight.Target("db1", **{"version": "8.4.6", "server_id": 7, **target})]
-    return preflight.find_obstacles(facts, targets, method, copies=True, replicates_back=back)
+    return preflight.find_obstacles(facts, targets, method, copies=True, replicates_back=back, is_group=is_group)
 
 
 @pytest.mark.parametrize(
@@ -34,7 +34,7 @@ def find(source, method="clone", back=False, **target):
         ({"variables": {"server_id": "7"}}, "clone", "db1 has the source's server_id"),
         ({"replicates": True}, "clone", "replicates from other servers"),
         ({"not_innodb": ["shop.log"]}, "clone", "shop.log"),
-        ({"without_primary_key": ["shop.log"]}, "clone", "shop.log"),
+        ({"without_primary_key": ["shop.log"]}, "clone", ""),
         ({"filters": ["binlog_do_db=shop"]}, "clone", "filtered"),
         ({"with_floats": ["a.b.c"]}, "mysqldump", "round FLOAT"),
         ({"plugins": {"clone": True, "rpl_semi_sync_master": True, "rewriter": True}}, "clone", ""),
@@ -60,6 +60,11 @@ def test_each_obstacle(source, method, expected):
 def test_gtids_are_enabled_step_by_step(mode, count):
     (found,) = find({"variables": {"gtid_mode": mode}})
     assert (len(found.statements), found.statements[-1]) == (count, "SET PERSIST gtid_mode = ON")
+
+
+def test_only_a_group_needs_primary_keys():
+    (found,) = find({"without_primary_key": ["shop.log"]}, is_group=True)
+    assert found.statements[0].startswith("ALTER TABLE shop.log ADD COLUMN")
 
 
 def test_missing_privileges_are_named():
