@@ -2,9 +2,15 @@
 # Adds a new server, already in the inventory, to the cluster without stopping writes. Safe to run again.
 # Variables: mysql_ha_new (a name or a list), mysql_ha_donor (default: the best), mysql_ha_clone_bandwidth (MiB/s).
 # With mysql_ha_seed=backup the data comes from the latest backup, which puts no clone load on a member (semi-sync only).
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: add_replica
 
 - name: Validate the server names
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -1,8 +1,14 @@
 ---
 # Deploys binlog archiving, full backups and the catalogue on the hosts of the group mysql_backup. Safe to run again.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: backup
 
 - name: Create the accounts for binlog archiving and full backups
   # Change nothing if the inventory has no backup host.

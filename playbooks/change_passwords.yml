@@ -6,6 +6,11 @@
   hosts: all
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: change_passwords
   tasks:
     - name: Refuse while a replica is delayed
       run_once: true

@@ -1,9 +1,15 @@
 ---
 # Runs one consistency check of every replica against the primary, from the control host. Changes no data.
 # The play fails unless the verdict is pass; with -e mysql_ha_consistency_fail=false it only reports.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: consistency
 
 - name: Check that the replicas are consistent with the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

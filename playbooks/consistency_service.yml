@@ -1,9 +1,15 @@
 ---
 # Schedules consistency checks on the first host of the group mysql_manager, or else on the first control host. Safe to
 # run again.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: consistency_service
 
 - name: Schedule the consistency checks
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"

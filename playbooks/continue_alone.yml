@@ -5,6 +5,11 @@
   hosts: all
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: continue_alone
   tasks:
     - name: Require semi-sync
       ansible.builtin.import_tasks: tasks/require_topology.yml

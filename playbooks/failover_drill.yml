@@ -7,9 +7,15 @@
 # drill_fault_command and drill_heal_command (lists; {fault} and {host} are substituted) for faults that the controller
 # injects.
 # For an InnoDB Cluster: drill_scenario (primary_crash, primary_hang, switchover), drill_port (Router's read-write port).
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: failover_drill
 
 - name: Run the failover drill
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', topology='semi_sync') }}"

@@ -1,8 +1,14 @@
 ---
 # Shows which losses of a host, zone or city the inventory's layout survives. Connects to no host, and changes nothing.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: layout
 
 - name: Plan the layout
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -1,8 +1,14 @@
 ---
 # Deploys the manager on the hosts of the group mysql_manager, or else on the control hosts. Safe to run again.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: manager
 
 - name: Deploy the manager and its CLI
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"

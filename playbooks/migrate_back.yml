@@ -1,9 +1,15 @@
 ---
 # Gives the writes back to the source of migrate_in, after a complete or an interrupted cutover (docs/migrate-in.md).
 # It refuses if that would lose a write. Safe to run again. --check only tests that it would work.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: migrate_back
 
 - name: Return to the source
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"

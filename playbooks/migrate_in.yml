@@ -4,9 +4,15 @@
 #   (no variable)                  seed the members, deploy all services, replicate from the source, and compare
 #   -e mysql_ha_cut_over=true      also make the source read-only, and open the cluster
 #   --tags mysql_ha_cut_over       begin with the comparison, if a whole run has deployed everything
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: migrate_in
 
 - name: Inspect the database hosts
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"

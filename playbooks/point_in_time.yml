@@ -7,9 +7,15 @@
 #   -e "mysql_ha_restore_until='2026-12-23 14:00:00'"     restore to that time (UTC)
 #   -e mysql_ha_restore_timeline=1                        restore or search a timeline that a rollback replaced
 #   -e mysql_ha_restore_state=absent                      remove the restored copy
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: point_in_time
 
 - name: Run a point-in-time recovery
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup') }}"

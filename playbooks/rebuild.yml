@@ -1,9 +1,15 @@
 ---
 # Replaces the data of members with a clone, whatever their GTIDs say: -e mysql_ha_rebuild=db2,db3. See docs/clone.md.
 # From the last server with data, it also needs -e mysql_ha_accept_data_loss=NAME.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: rebuild
 
 - name: Rebuild the members
   hosts: &control "{{ query('lossless.mysql_ha.hosts', 'control')[:1] }}"

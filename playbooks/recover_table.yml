@@ -5,9 +5,15 @@
 # Any further action needs a second run that names it:
 #   -e mysql_ha_restore_table=shop.orders -e mysql_ha_recover_action=merge             inserts rows missing from the live table
 #                                                                  ...=swap, export, discard
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: recover_table
 
 - name: Validate the request and find the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -4,6 +4,11 @@
   hosts: all
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: rejoin
   tasks:
     - name: Require semi-sync
       ansible.builtin.import_tasks: tasks/require_topology.yml

@@ -3,9 +3,15 @@
 # Both must be in the inventory. The old server is contacted only over the MySQL protocol and may be unreachable. Remove
 # it from the inventory afterwards.
 # Variables: mysql_ha_old, mysql_ha_new; mysql_ha_donor, mysql_ha_clone_bandwidth and mysql_ha_seed as in add_replica.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: replace_server
 
 - name: Validate the server names and check that the old server can be removed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -10,6 +10,11 @@
   hosts: all
   gather_facts: false
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: restore_cluster
   tasks:
     - name: Leave out the lost hosts
       ansible.builtin.include_tasks: tasks/restore_leave_out.yml

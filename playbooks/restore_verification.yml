@@ -3,9 +3,15 @@
 # Does not change the cluster. The play fails unless the verdict is pass.
 #   -e mysql_ha_verify_backup=20261223T011500Z-clone    verify that backup; by default the next one that is due
 #   -e mysql_ha_verify_backup=offsite                   download the newest backup, and verify the off-site copy alone
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: restore_verification
 
 - name: Restore a backup and compare it with the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup') }}"

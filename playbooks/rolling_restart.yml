@@ -4,9 +4,15 @@
 #   -e mysql_ha_system_updates=true     install all package updates first
 #   -e mysql_ha_restart_tasks=FILE      run these tasks first
 #   -e mysql_ha_reboot=false            restart only mysqld
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: rolling_restart
 
 - name: Check that the cluster tolerates a server restart
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

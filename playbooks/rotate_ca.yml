@@ -3,9 +3,15 @@
 #   -e mysql_ha_ca_step=trust      create the new CA, and let every host trust both
 #   -e mysql_ha_ca_step=switch     issue all certificates from the new CA
 #   -e mysql_ha_ca_step=finish     stop trusting the old CA
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: rotate_ca
 
 - name: Take the step on the CA host
   hosts: &first "{{ query('lossless.mysql_ha.hosts', 'database')[:1] }}"

@@ -2,9 +2,15 @@
 # Deploys a lossless semi-sync cluster with automatic failover, or with mysql_ha_innodb_cluster an InnoDB Cluster and its
 # Routers, starting from empty hosts. Safe to run again: it changes only what differs. Once the cluster is deployed, it
 # leaves out hosts that are unreachable. The plays of the other topology have no hosts.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: site
 
 - name: Find the hosts that are reachable
   hosts: >-

@@ -1,8 +1,14 @@
 ---
 # Shows the current status of the cluster. Changes nothing.
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: status
 
 - name: Show the cluster status
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

@@ -1,8 +1,14 @@
 ---
 # Planned switchover of a healthy cluster to a new primary. Variables: mysql_ha_primary (default auto).
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: switchover
 
 - name: Run a planned switchover
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

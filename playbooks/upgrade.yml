@@ -3,9 +3,15 @@
 # host. The Routers of an InnoDB Cluster come first. Safe to run again: it resumes where it stopped. See docs/upgrade.md.
 #   (no variable)                       to the latest release of the installed series
 #   -e mysql_ha_upgrade_series=8.4      to that series, after compatibility checks and a verified backup
-- name: Load the inventory variables
+- name: Load and check the variables
   hosts: all
   gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: upgrade
 
 - name: Check that the cluster tolerates a server restart
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"

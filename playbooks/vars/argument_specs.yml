@@ -13,6 +13,9 @@ argument_specs:
   status:
     short_description: Show the cluster status
     options: {}
+  validate:
+    short_description: Check the inventory without contacting a host
+    options: {}
   layout:
     short_description: Show which losses of a host, zone or city the inventory survives
     options: {}

@@ -72,13 +72,17 @@ class Refusal:
 
 
 _NOT_A_NAME = frozenset(("yes", "no", "true", "false", "on", "off", "y", "n", "t", "f", "1", "0", "none", "null"))
+_PLACEHOLDERS = frozenset(("name", "your", "yourname", "yournamehere", "myname", "operatorname", "changeme", "todo"))
 
 
 def is_operator_name(text: str) -> bool:
     """Return whether the text can name the operator who accepts a data loss.
 
-    Booleans and nulls cannot: ``accept_data_loss: false`` arrives as the string ``False``.
+    Booleans and nulls cannot: ``accept_data_loss: false`` arrives as the string ``False``. Nor can a placeholder
+    that was copied from the manual or from a message, even if a ticket follows it after a comma.
     """
+    if "".join(filter(str.isalnum, text.partition(",")[0])).lower() in _PLACEHOLDERS:
+        return False
     return any(c.isalnum() for c in text) and text.strip().lower() not in _NOT_A_NAME
 
 

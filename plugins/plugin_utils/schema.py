@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import functools
+import re
 from pathlib import Path
 from typing import Any, Mapping
 
@@ -20,3 +22,12 @@ RESULTS: list[str] = _SCHEMA["results"]
 PLAYBOOK_VARIABLES: list[str] = _SCHEMA["playbook_variables"]
 ROLE_TYPES: Mapping[str, Entry] = _SCHEMA["role_variables"]
 PLAYBOOKS: Mapping[str, Entry] = _SCHEMA["playbooks"]
+
+
+@functools.cache
+def list_names() -> frozenset[str]:
+    """Return every variable that users may set. Every playbook asks, so the roles' files are searched, not parsed."""
+    names = {*SHARED, *PLAYBOOK_VARIABLES}
+    for path in Path(__file__).resolve().parents[2].glob("roles/*/meta/argument_specs.yml"):
+        names.update(re.findall(rf"(?m)^ {{6}}({path.parts[-3]}_\w+):", path.read_text(encoding="utf-8")))
+    return frozenset(names)

@@ -554,7 +554,7 @@ variables:
       description: Modes of the playbook `consistency`.
     mysql_ha_consistency_runs:
       type: runs
-      default: [{modes: [whole], name: whole, on_calendar: '*-*-* 02:30:00'}]
+      default: [{name: whole, modes: [whole], on_calendar: '*-*-* 02:30:00'}]
       shown_default: "`whole`, every night"
       hidden: true
       description: "[Scheduled runs](../roles/consistency/README.md). Empty removes this cluster's runs."
@@ -881,6 +881,8 @@ playbooks:
       mysql_ha_restart_primary: Allow a restart of the primary?
   status:
     description: Show the cluster status
+  validate:
+    description: Check the inventory without contacting a host
   layout:
     description: Show which losses of a host, zone or city the inventory survives
   switchover:

@@ -180,7 +180,7 @@ def _whole(convert: Parser, unit: str, examples: str, least: int = 0, most: int 
         found = convert(value)
         if found is None or not math.isclose(found, round(found)) or not least <= found <= (most or math.inf):
             raise InvalidValue(f"a whole number of {unit}{limits}; it may have a unit, as in {examples}")
-        return int(round(found))
+        return round(float(found))
 
     return kind
 

@@ -38,7 +38,7 @@ class Tower:
         done = ansible_runner.run(
             private_data_dir=str(self.place),
             playbook=f"{job}.yml",
-            extravars={**self.inventory, **dict.fromkeys(SPECS[job]["options"], ""), **answers},
+            extravars={"awx_job_id": 1, **self.inventory, **dict.fromkeys(SPECS[job]["options"], ""), **answers},
             envvars=environment,
             suppress_env_files=True,
             quiet=True,
@@ -111,7 +111,7 @@ def test_backups(tower):
 
 
 def test_maintenance_jobs(tower):
-    for job in ("layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
+    for job in ("validate", "layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
     tower.launch("rolling_restart", mysql_ha_reboot="no")
     tower.launch("rebuild", mysql_ha_rebuild=min(set(tower.names) - {tower.cluster.primary().name}))

@@ -73,8 +73,8 @@ def bare(tmp_path_factory):
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
 def test_check_mode_does_not_pass_in_silence(bare, playbook):
     done = bare.playbooks.attempt(playbook, "--check")
-    # The layout is computed from the inventory alone.
-    assert done.status or "NOT CHECKED" in done.output or playbook == "layout", done.log
+    # These two need only the inventory.
+    assert done.status or "NOT CHECKED" in done.output or playbook in ("layout", "validate"), done.log
     assert not done.status or playbook != "site", done.log
 
 

@@ -324,6 +324,11 @@ def manager(stage):
 
 
 @case
+def validate(stage):
+    assert "The inventory is valid." in stage.run("validate").output
+
+
+@case
 def layout(stage):
     assert stage.run("layout").report["verdict"] == "sufficient"
 
