@@ -3,22 +3,9 @@
 - name: Check that this host may go down
   ansible.builtin.import_tasks: restart_guard.yml
 
-- name: Install the package updates on Debian and Ubuntu
-  ansible.builtin.apt:
-    upgrade: safe
-    update_cache: true
-  when: lookup('lossless.mysql_ha.value', 'mysql_ha_system_updates') and ansible_facts.os_family == 'Debian'
-
-- name: Install the package updates on the RHEL family
-  ansible.builtin.dnf:
-    name: "*"
-    state: latest
-    update_only: true
-  when: lookup('lossless.mysql_ha.value', 'mysql_ha_system_updates') and ansible_facts.os_family == 'RedHat'
-
-- name: Run the operator's tasks
-  ansible.builtin.include_tasks: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restart_tasks') }}"
-  when: lookup('lossless.mysql_ha.value', 'mysql_ha_restart_tasks') != ''
+- name: Install the updates, and run the operator's tasks
+  ansible.builtin.include_tasks: restart_updates.yml
+  when: query('lossless.mysql_ha.value', 'mysql_ha_system_updates', 'mysql_ha_restart_tasks') is any
 
 - name: Check again after those changes
   ansible.builtin.include_tasks: restart_guard.yml

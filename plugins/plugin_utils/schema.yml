@@ -310,6 +310,7 @@ variables:
         - tables_without_primary_key
         - transactions_skipped
         - transactions_without_gtid
+        - update_pending
       default: []
       description: Codes of [warnings](monitoring.md#warnings) that you accept.
 
@@ -618,6 +619,10 @@ variables:
       choices: [distribution, mysql_repository, percona_repository, present]
       default: distribution
       description: Package source. `present` installs nothing.
+    mysql_ha_hold_packages:
+      type: yes_no
+      default: true
+      description: Hold the server's [packages](upgrade.md#package-holds), so that no unattended upgrade restarts mysqld.
     mysql_ha_upgrade_tasks:
       type: absolute_path
       description: Task file with which `upgrade` installs a release that no repository has.

@@ -103,7 +103,7 @@ def test_routine_operation_examples(runner):
 
 
 def test_host_examples(runner):
-    runner.run(*(runner.play(runner.db1, module) for module in ("host_info", "host_files", "host_library")))
+    runner.run(*(runner.play(runner.db1, f"host_{each}") for each in ("info", "files", "library", "holds")))
     runner.shell(runner.db1, "test -s /etc/example/client.cnf; rm -r /etc/example")
 
 

@@ -45,7 +45,7 @@ BASE = frozenset(
 _READING = frozenset({"base", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
-_HOUSEKEEPING = frozenset({"housekeeping", "atomic_json", "binlog", "startup"})
+_HOUSEKEEPING = frozenset({"housekeeping", "atomic_json", "binlog", "startup", "host"})
 _REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
 # The other packages that each package may import. An unlisted package is a finding: add it with its dependencies.
@@ -69,7 +69,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "binlog": frozenset({"base", "durable_file", "server"}),
     "rows": frozenset({"base", "server"}),
     "startup": frozenset({"base", "server", "durable_file"}),
-    "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog"},
+    "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog", "host"},
     "certificates": _READING | {"config_file", "durable_file"} | _HOUSEKEEPING,
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "clone": _READING | {"durable_file"},

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The part of the audit that needs all of root's rights: mysqld's next start, and transactions without a GTID.
+"""The part of the audit that needs all of root's rights: mysqld's next start, transactions without a GTID, and updates.
 
 It runs once in a unit of its own whenever ``inspection_trigger.py`` asks for it, and leaves its findings in a file.
 """
@@ -11,6 +11,7 @@ from typing import Iterator, Mapping, Optional, Sequence
 
 from .. import atomic_json
 from ..errors import HaError
+from ..host import holds, package_managers
 from ..server.session import ConnectFailed
 from ..server.unfit_tables import listed
 from ..service_log import stdout_log
@@ -20,7 +21,7 @@ from ..startup.plan import worth_a_warning
 from ..startup.unit import Unit, read_unit
 from . import anonymous, config
 from .findings import Finding
-from .inspection_trigger import NOT_CHECKED, RESULT
+from .inspection_trigger import NOT_CHECKED, RESULT, UPDATE_PENDING
 
 _CHANGES = "restart_changes_settings"
 _VARIABLES = "SELECT LOWER(VARIABLE_NAME) AS name, VARIABLE_VALUE AS value FROM performance_schema.global_variables"
@@ -89,8 +90,10 @@ def main(arguments: Optional[Sequence[str]] = None) -> None:
     try:
         unit = read_unit(installation.unit)
         start = prepare(installation, unit)
-        paths = start.paths
+        paths = [*start.paths, *holds.WATCHED]
         found += judge_next_start(installation, unit, start, running)
+        if updates := holds.find_held_back(package_managers.detect()):
+            found.append((UPDATE_PENDING, holds.describe(updates)))
     except (HaError, OSError) as error:
         errors.append(str(error))
     result = {"findings": found, "paths": paths, "error": "; ".join(errors)}

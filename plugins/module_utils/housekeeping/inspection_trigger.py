@@ -15,6 +15,7 @@ from .findings import Finding
 UNIT = "lossless-mysql-ha-inspection.service"
 RESULT = "/run/lossless-mysql-ha-inspection.json"
 NOT_CHECKED = "settings_not_checked"
+UPDATE_PENDING = "update_pending"
 MODE_SET_AT = """(SELECT CONCAT(UNIX_TIMESTAMP(SET_TIME)) FROM performance_schema.variables_info
     WHERE VARIABLE_NAME = 'gtid_mode' AND VARIABLE_SOURCE = 'DYNAMIC')"""
 _UNIT_FILE = f"/etc/systemd/system/{UNIT}"
@@ -59,7 +60,8 @@ class InspectionTrigger:
         row = session.one(_SIGNS, within=WITHIN)
         self._session, self._poll_at = session, now + _POLL_EVERY
         signs = (session, row, [_identify(path) for path in (_UNIT_FILE, *self._paths)])
-        pause = _AFTER_FINDING if self.findings or self._failures or row["mode"] != "ON" else _AT_LEAST_EVERY
+        is_urgent = any(code != UPDATE_PENDING for code, _text in self.findings)
+        pause = _AFTER_FINDING if is_urgent or self._failures or row["mode"] != "ON" else _AT_LEAST_EVERY
         if signs != self._signs or now >= self._began_at + pause or self._failures == 1:
             self._signs, self._began_at = signs, now
             self.thread = threading.Thread(target=self._run, name="inspection", daemon=True)

@@ -15,6 +15,7 @@ import dataclasses
 import glob
 import json
 import os
+import pathlib
 import re
 import socket
 import sys
@@ -36,6 +37,7 @@ _FLAGS_AT = 54
 """Offset of the four-byte flags in a tablespace's first page. Bits 6 to 9 encode the page size."""
 _DEFAULT_PAGE_SIZE = "16384"
 _OUTPUT_FILE_OPTIONS = ("log_error", "pid_file")
+_LOG_VARIABLES = {"log_bin": "server_binlog_basename", "relay_log": "server_relay_log_basename"}
 _INNODB_DIRECTORY_MARKERS = {
     "innodb_log_group_home_dir": ("#innodb_redo", "ib_logfile0"),
     "innodb_undo_directory": ("undo_001",),
@@ -73,6 +75,7 @@ class PrecheckResult:
     page_size: Optional[Change] = None
     not_moved: Mapping[str, Change] = dataclasses.field(default_factory=dict)
     unwritable: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    log_directories: Mapping[str, str] = dataclasses.field(default_factory=dict)
     unknown_zone: str = ""
     legacy_plugins: Sequence[str] = ()
     legacy_option_files: Sequence[str] = ()
@@ -115,10 +118,16 @@ def describe_problems(found: PrecheckResult) -> Iterator[str]:
         )
     for option, path in found.unwritable.items():
         yield f"The user mysql cannot write {path} ({option} in server_settings): mysqld would not start."
+    for variable, path in found.log_directories.items():
+        yield (
+            f"The user mysql cannot write to {path} ({variable}): mysqld would not start. If a disk belongs there,"
+            " mount it. Otherwise give mysql that directory and access to its parents, or name a new or empty one."
+        )
     if found.unknown_zone:
         yield (
             f"mysqld does not know the time zone {found.unknown_zone} (default_time_zone in server_settings), and would"
             " not start. Use an offset, such as '+01:00', until the time zone tables are loaded (mysql_tzinfo_to_sql)."
+            " If a stopped server has them, start it first."
         )
     for plugin in found.legacy_plugins:
         yield (
@@ -151,7 +160,7 @@ def inspect_host(config: str, draft: str, first_files: Sequence[str], *, include
     listens = current.get("socket", ours["socket"])
     made_with, names = _initial_lower_case_table_names(ours["datadir"]), proposed.get("lower_case_table_names", "0")
     pages, proposed_pages = _page_size(ours["datadir"]), _in_bytes(proposed.get("innodb_page_size", _DEFAULT_PAGE_SIZE))
-    zone = changed.get("default_time_zone", "")
+    zone = (changed if _initialized(ours["datadir"]) else ours).get("default_time_zone", "")
     return PrecheckResult(
         unread="" if included or is_read else config,
         data=Change(datadir, ours["datadir"]) if holds_data and moves else None,
@@ -164,6 +173,11 @@ def inspect_host(config: str, draft: str, first_files: Sequence[str], *, include
         not_moved=dict(_not_moved(datadir, current, proposed)) if _initialized(datadir) and not moves else {},
         unwritable={
             name: changed[name] for name in _OUTPUT_FILE_OPTIONS if _unwritable(changed.get(name, ""), ours["datadir"])
+        },
+        log_directories={
+            variable: os.path.dirname(ours[name])
+            for name, variable in _LOG_VARIABLES.items()
+            if _is_unusable_for_logs(ours[name], ours["datadir"], in_use=holds_data and name not in changed)
         },
         unknown_zone=zone if _is_unknown_time_zone(zone, ours["datadir"], ours["socket"]) else "",
         legacy_plugins=[row["name"] for row in _query(ours["socket"], _LEGACY_SEMI_SYNC_PLUGINS)],
@@ -247,15 +261,31 @@ def _unwritable(path: str, datadir: str) -> bool:
     # The systemd unit creates /run/mysqld at start.
     if not os.path.isabs(path) or any(_same(os.path.dirname(path), made) for made in (datadir, "/run/mysqld")):
         return False
-    command = ["runuser", "-u", "mysql", "--", "test", "-w", path if os.path.exists(path) else os.path.dirname(path)]
-    return commands.run(command, cwd="/", timeout=_WITHIN).rc != 0
+    return not _test_as_mysql("-w", path if os.path.exists(path) else os.path.dirname(path))
+
+
+def _test_as_mysql(test: str, path: str) -> bool:
+    return commands.run(["runuser", "-u", "mysql", "--", "test", test, path], cwd="/", timeout=_WITHIN).rc == 0
+
+
+def _is_unusable_for_logs(basename: str, datadir: str, *, in_use: bool) -> bool:
+    """Return whether mysqld cannot write there, and the role must not or cannot change that.
+
+    The role takes over a missing or empty directory. One that is ``in_use`` is then probably an unmounted disk.
+    """
+    if not _unwritable(basename, datadir):
+        return False
+    directory = pathlib.Path(basename).parent
+    if in_use or directory.is_file() or any(each.name != "lost+found" for each in directory.glob("*")):
+        return True
+    return not _test_as_mysql("-x", str(next(each for each in directory.parents if each.exists())))
 
 
 def _is_unknown_time_zone(zone: str, datadir: str, unix_socket: str) -> bool:
-    """Return whether mysqld would reject the zone. A new server knows no named zones; an unreachable one passes."""
+    """Return whether mysqld may reject the zone. A new server knows no names, and a stopped one cannot be asked."""
     if zone.upper() in ("", "SYSTEM") or zone[0] in "+-":
         return False
-    if not _initialized(datadir):
+    if not _initialized(datadir) or not _listens(unix_socket):
         return True
     return any(row["at"] is None for row in _query(unix_socket, "SELECT CONVERT_TZ(NOW(), '+00:00', %s) AS at", zone))
 

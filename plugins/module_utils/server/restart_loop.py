@@ -30,7 +30,7 @@ _SERVER_LOST = ER.SERVER_LOST
 """Clients take this error for a server that is down, as a failover must."""
 _TAIL, _LONGEST, _FRESH = 1 << 16, 240, 30.0
 _USUAL = ("Aborting", "' already exists.")
-_FATAL = re.compile(r"(?:\[ERROR\]|mysqld got signal) .*")
+_FATAL = re.compile(r"(?:\[ERROR\]|mysqld got signal|mysqld: File) .*")
 _VALUE = re.compile(r"(?<=[\w-]=)[^']*(?=')")
 
 

@@ -36,9 +36,15 @@
   changed_when: false
   check_mode: false
 
+- name: Preflight | Create the group of the service
+  ansible.builtin.group:
+    name: "{{ __consistency_user }}"
+    system: true
+
 - name: Preflight | Create the unprivileged service user
   ansible.builtin.user:
     name: "{{ __consistency_user }}"
+    group: "{{ __consistency_user }}"
     comment: Comparison of MySQL servers
     system: true
     shell: /usr/sbin/nologin

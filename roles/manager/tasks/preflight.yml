@@ -43,6 +43,7 @@
       parent: [stat, --dereference, --format, "%U:%G %a", "{{ __manager_journal_parent }}"]
       unshared: [find, -H, "{{ manager_journal_directory }}", (, "!", -group, "{{ __manager_user }}", -o, "!", -type, l,
                  (, "!", -perm, "-660", -o, -perm, "/007", -o, -type, d, "!", -perm, "-110", ), ), -print, -quit]
+      group: [id, --name, --group, "{{ __manager_user }}"]
       user: [getent, passwd, "{{ __manager_user }}"]
       owners: [find, "{{ __manager_config | dirname }}", -maxdepth, "1", -name, backup-host.*.json, -printf, "%u\\n"]
   register: __manager_host
@@ -64,12 +65,21 @@
     quiet: true
   no_log: true
 
+- name: Preflight | Create the group of the service
+  ansible.builtin.group:
+    name: "{{ __manager_user }}"
+    system: true
+  when: __manager_host.commands.group.stdout != __manager_user
+
 - name: Preflight | Create the unprivileged service user
   ansible.builtin.user:
     name: "{{ __manager_user }}"
+    group: "{{ __manager_user }}"
     comment: Manager of MySQL clusters
     system: true
     shell: /usr/sbin/nologin
     home: "{{ __manager_state }}"
     create_home: false
-  when: not __manager_host.commands.user.stdout.endswith(':' ~ __manager_state ~ ':/usr/sbin/nologin')
+  when: >-
+    __manager_host.commands.group.stdout != __manager_user
+    or not __manager_host.commands.user.stdout.endswith(':' ~ __manager_state ~ ':/usr/sbin/nologin')

@@ -23,9 +23,15 @@
   changed_when: "'Nothing to do' not in __router_upgraded.stdout"
   when: router_upgrade | bool and ansible_facts.os_family == 'RedHat'
 
+- name: Install | Create the group of the service
+  ansible.builtin.group:
+    name: "{{ __router_user }}"
+    system: true
+
 - name: Install | Create the Router user
   ansible.builtin.user:
     name: "{{ __router_user }}"
+    group: "{{ __router_user }}"
     system: true
     create_home: false
 

@@ -590,6 +590,17 @@ argument_specs:
     description:
       - For tasks that work on a running server. Changes nothing.
     options: {}
+  hold:
+    short_description: Hold the packages of the server, or release them for an update
+    description:
+      - With C(mysql_ha_hold_packages=false), it removes the holds that it has set.
+    options:
+      server_hold_released:
+        description: Release the packages until the next call.
+        type: bool
+      server_hold_same_series:
+        description: Release them only if no repository offers another release series.
+        type: bool
   upgrade_look:
     short_description: Report the installed and the available release
     description:

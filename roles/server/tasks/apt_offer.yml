@@ -32,6 +32,7 @@
 - name: Repository | Refuse a system for which the vendor has no packages
   ansible.builtin.fail:
     msg: >-
+      {{ 'A repository cannot be reached; check that first. Otherwise,' if 'Failed to fetch' in __server_apt_updated.stderr else '' }}
       {{ server_install_from }} does not offer {{ __server_asked | join(', ') }} {{ __server_series }} for
       {{ ansible_facts.distribution }} {{ ansible_facts.distribution_release }} on {{ ansible_facts.architecture }}. Oracle's apt
       repository has no packages for Arm, and no 8.0 for Debian 13. Choose another server_mysql_series or

@@ -29,6 +29,12 @@
         suites: "{{ __server_repository.suite }}"
         components: "{{ __server_repository.component }}"
         signed_by: "{{ __server_repository.key }}"
+      register: __server_apt_entry
+      failed_when: __server_apt_entry is failed and 'Could not fetch' not in __server_apt_entry.msg
+
+    - name: Repository | Do without the vendor's server
+      ansible.builtin.include_tasks: apt_stored_key.yml
+      when: "'Could not fetch' in __server_apt_entry.msg | default('')"
 
     - name: Repository | Refuse an existing entry of another series
       ansible.builtin.fail:

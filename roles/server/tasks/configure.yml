@@ -24,6 +24,15 @@
     - not ansible_check_mode and __server_access.answers and __server_host.paths[__server_config].exists
     - __server_host.contents[__server_config] != lookup('ansible.builtin.template', 'lossless.cnf.j2')
 
+- name: Configure | Keep unattended upgrades from restarting mysqld
+  ansible.builtin.import_tasks: hold.yml
+
+- name: Configure | Prepare the directories of the binlog and the relay log
+  ansible.builtin.include_tasks: log_directories.yml
+  loop: "{{ __server_log_directories }}"
+  loop_control:
+    loop_var: __server_log_directory
+
 # systemd loads the drop-in before the option file is written: a server restarted in between would run without its
 # binlog.
 - name: Configure | Install the option file, the pre-start check and the rejoin service

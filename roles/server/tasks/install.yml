@@ -2,8 +2,18 @@
 - name: Install | Install the packages
   when: __server_host.missing_packages | length > 0 or server_install_from in ['mysql_repository', 'percona_repository']
   block:
+    - name: Install | Prepare the first installation
+      ansible.builtin.include_tasks: install_first.yml
+      when: __server_host.commands.version.rc != 0 and not __server_host.paths[__server_dictionary].exists and server_install_from != 'present'
+
     - name: Install | Add the repositories and the missing packages
       ansible.builtin.include_tasks: install_packages.yml
+
+    - name: Install | Remove the temporary option file
+      ansible.builtin.file:
+        path: "{{ __server_initial_config }}"
+        state: absent
+      when: __server_initial_settings | length > 0
 
     - name: Install | Read the host again
       ansible.builtin.include_tasks: host.yml

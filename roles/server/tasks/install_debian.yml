@@ -28,7 +28,8 @@
     name: "{{ __server_packages_found.missing_packages }}"
     state: present
     install_recommends: false
-    update_cache: true
+    # With a vendor's repository, apt_offer.yml has updated the index, and tolerates a server that is down.
+    update_cache: "{{ server_install_from not in __server_apt_repositories }}"
     # The package would start the server with its own configuration.
     policy_rc_d: 101
     # On a host that is not a database host, never remove a package to resolve a conflict.

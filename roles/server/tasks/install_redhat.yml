@@ -46,11 +46,17 @@
     gpgcheck: true
   when: server_install_from == 'percona_repository'
 
+- name: Install | Look for missing packages
+  lossless.mysql_ha.mysql_host_info:
+    packages: "{{ lookup('lossless.mysql_ha.value', 'server_packages') }}"
+  register: __server_packages_found
+
+# This contacts the vendor. For an upgrade, dnf imports a new key by itself.
 - name: Install | Import the repository keys
   ansible.builtin.rpm_key:
     key: "{{ server_mysql_key if server_install_from == 'mysql_repository' else server_percona_key }}"
     state: present
-  when: server_install_from in ['mysql_repository', 'percona_repository']
+  when: server_install_from in ['mysql_repository', 'percona_repository'] and __server_packages_found.missing_packages | length > 0
 
 - name: Install | Install the packages
   ansible.builtin.include_tasks:

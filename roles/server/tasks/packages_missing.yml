@@ -3,7 +3,10 @@
 - name: Packages | Update the package index
   ansible.builtin.apt:
     update_cache: true
+    update_cache_retries: 2
   changed_when: false
+  # A repository that is down may be one that these packages do not need.
+  failed_when: false
   when: ansible_facts.os_family == 'Debian' and not ansible_check_mode
 
 # On RHEL 8 the dnf library exists only for a Python that is too old for Ansible, so the package modules do not work.

@@ -11,6 +11,10 @@
       {{ __server_datadir }}/ r,
       {{ __server_datadir }}/** rwk,
       {% endif %}
+      {% for directory in __server_log_directories %}
+      {{ directory }}/ r,
+      {{ directory }}/* rwk,
+      {% endfor %}
       {% if __server_has_keyring %}
       {% for file in __server_keyring.files %}
       {{ file.path }} r,

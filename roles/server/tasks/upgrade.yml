@@ -3,6 +3,10 @@
 - name: Upgrade | Check for a new release
   ansible.builtin.include_tasks: upgrade_check.yml
 
+- name: Upgrade | Hold the packages, which an interrupted run may have left released
+  ansible.builtin.include_tasks: hold.yml
+  when: not server_upgrade_due | bool
+
 - name: Upgrade | Upgrade this server
   when: server_upgrade_due | bool
   block:
@@ -29,6 +33,11 @@
 
     - name: Upgrade | Install the new release, whose packages start mysqld
       block:
+        - name: Upgrade | Release the packages
+          ansible.builtin.include_tasks: hold.yml
+          vars:
+            server_hold_released: true
+
         - name: Upgrade | Install the new release
           ansible.builtin.include_tasks: upgrade_install.yml
       rescue:
@@ -36,6 +45,9 @@
           ansible.builtin.import_tasks: start_failed.yml
           vars:
             __server_start_error: "{{ ansible_failed_result.msg | default('Another host has failed.') }}"
+      always:
+        - name: Upgrade | Hold the packages again
+          ansible.builtin.import_tasks: hold.yml
 
     # An unpacked release has a plugin directory of its own.
     - name: Upgrade | Configure the keyring for the new release

@@ -41,3 +41,20 @@
   vars:
     ansible_python_interpreter: "{{ server_python }}"
   when: __server_upgrade_series == '' and server_upgrade_due | bool
+
+- name: Upgrade | Check that the packages can be released
+  when: server_upgrade_due | bool and not server_upgrade_tasks
+  block:
+    - name: Upgrade | Read the holds
+      lossless.mysql_ha.mysql_host_holds:
+        state: released
+      check_mode: true
+      changed_when: false
+      register: __server_held
+
+    - name: Upgrade | Refuse to override the operator's hold
+      ansible.builtin.fail:
+        msg: >-
+          Cannot upgrade {{ inventory_hostname }}: its packages have a hold that this collection has not set. Run
+          "{{ __server_held.release_command }} {{ __server_held.foreign | join(' ') }}" there, and then the playbook again.
+      when: __server_held.foreign | length > 0

@@ -2,17 +2,19 @@
 # Installs the release that upgrade_look.yml found. The packages stop a running server through its unit, and start it again.
 - name: Upgrade | Upgrade the packages on Debian and Ubuntu
   ansible.builtin.apt:
-    name: "{{ lookup('lossless.mysql_ha.value', 'server_packages') }}"
+    name: "{{ __server_upgraded_packages }}"
     state: latest
     only_upgrade: true
     install_recommends: false
     policy_rc_d: "{{ 101 if __server_is_guest | default(false) else omit }}"
+    # Check mode has not released them.
+    allow_change_held_packages: "{{ ansible_check_mode }}"
   when: ansible_facts.os_family == 'Debian' and not server_upgrade_tasks
 
 # Ansible's module is not used; see packages_missing.yml. dnf skips packages that are up to date.
 - name: Upgrade | Upgrade the packages on the RHEL family
   ansible.builtin.command:
-    argv: "{{ ['dnf', '--assumeyes', 'upgrade'] + lookup('lossless.mysql_ha.value', 'server_packages') }}"
+    argv: "{{ ['dnf', '--assumeyes', 'upgrade'] + __server_upgraded_packages }}"
   changed_when: true
   when: ansible_facts.os_family == 'RedHat' and not server_upgrade_tasks
 

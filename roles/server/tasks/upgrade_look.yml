@@ -75,7 +75,7 @@
 - name: Upgrade | Query the repositories on the RHEL family
   ansible.builtin.command:
     argv: >-
-      {{ ['dnf', '--quiet', '--refresh', 'repoquery', '--upgrades', '--queryformat', 'Candidate: %{version}\n']
+      {{ ['dnf', '--quiet', '--refresh', '--disableplugin=versionlock', 'repoquery', '--upgrades', '--queryformat', 'Candidate: %{version}\n']
          + lookup('lossless.mysql_ha.value', 'server_packages') }}
   register: __server_upgrades
   changed_when: false
@@ -99,7 +99,7 @@
       Cannot upgrade {{ inventory_hostname }} from MySQL {{ __server_version }}: its repositories offer
       {{ server_upgrade_release }}, not a release of {{ __server_expected_series }}.
       {{ 'Add the repository of that series, or set mysql_ha_upgrade_tasks.' if __server_upgrade_series else
-      'An upgrade to another series cannot be rolled back, so name it in mysql_ha_upgrade_series (docs/upgrade.md), or hold the packages.' }}
+      'An upgrade to another series cannot be rolled back, so name it in mysql_ha_upgrade_series (docs/upgrade.md).' }}
     quiet: true
   # Check mode has not switched the repository.
   when: not server_upgrade_tasks and not (ansible_check_mode and __server_upgrade_series != '')

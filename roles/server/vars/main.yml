@@ -66,6 +66,12 @@ __server_rejoin_unit: lossless-mysql-ha-rejoin
 # mysqld drops an extension: with mysql-bin.log the index is mysql-bin.index.
 __server_binlog_index: "{{ [__server_datadir, server_binlog_basename] | path_join | splitext | first }}.index"
 __server_relay_log_index: "{{ [__server_datadir, server_relay_log_basename] | path_join | splitext | first }}.index"
+__server_log_directories: >-
+  {{ [server_binlog_basename, server_relay_log_basename] | select('match', '/') | map('dirname') | reject('eq', __server_datadir) | unique | list }}
+__server_initial_config: /etc/mysql/conf.d/lossless-initialization.cnf
+__server_initial_settings: >-
+  {{ server_settings | dict2items | selectattr('key', 'match', '(?i)(loose.)?(lower.case.table.names|innodb.page.size)$') | list }}
+__server_upgraded_packages: "{{ (lookup('lossless.mysql_ha.value', 'server_packages') + __server_held.packages | default([])) | unique | list }}"
 # Parsed values: with -e and in an INI inventory, lists are strings, and a path may end with a slash.
 __server_datadir: "{{ lookup('lossless.mysql_ha.value', 'server_datadir') }}"
 __server_host_names: "{{ lookup('lossless.mysql_ha.value', 'server_hosts') }}"

@@ -28,7 +28,7 @@
     library: "{{ __witness_library }}"
     paths: ["{{ __witness_config }}"]
     commands:
-      user: [getent, passwd, "{{ __witness_user }}"]
+      group: [id, --name, --group, "{{ __witness_user }}"]
       cluster: [sed, -n, 's/^  "cluster": \(.*\),$/\1/p', "{{ __witness_config }}"]
   register: __witness_host
 

@@ -13,15 +13,22 @@
     archive: "{{ lookup('lossless.mysql_ha.library_archive', inline=true) }}"
   when: __witness_host.library != lookup('lossless.mysql_ha.library_archive', digest=true)
 
+- name: Service | Create the group of the service
+  ansible.builtin.group:
+    name: "{{ __witness_user }}"
+    system: true
+  when: __witness_host.commands.group.stdout != __witness_user
+
 - name: Service | Create the unprivileged service user
   ansible.builtin.user:
     name: "{{ __witness_user }}"
+    group: "{{ __witness_user }}"
     comment: Witness of a MySQL cluster
     system: true
     shell: /usr/sbin/nologin
     home: /nonexistent
     create_home: false
-  when: __witness_host.commands.user.rc != 0
+  when: __witness_host.commands.group.stdout != __witness_user
 
 - name: Service | Install the directories, the configuration and the unit
   lossless.mysql_ha.mysql_host_files:

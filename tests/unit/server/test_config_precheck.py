@@ -79,8 +79,9 @@ def test_new_datadir_is_rejected_until_the_data_is_moved(host: Host) -> None:
     ],
 )
 def test_changed_log_basename_is_reported(
-    host: Host, owner: str, file: str, option: str, variable: str, name: str
+    host: Host, monkeypatch: pytest.MonkeyPatch, owner: str, file: str, option: str, variable: str, name: str
 ) -> None:
+    monkeypatch.setattr(config_precheck, "_test_as_mysql", lambda _test, _path: True)
     host.server("lib", "shop/t.ibd")
     assert host.problems(owner) == ""
     host.put(f"{file}.000007")
@@ -155,6 +156,22 @@ def test_unwritable_output_file_is_reported(host: Host, monkeypatch: pytest.Monk
     assert host.problems(ours="pid_file = /run/mysqld/other.pid") == ""
     for log in ("@/e.log", "stderr", "@/new/e.log\ndatadir = @/new"):
         assert host.problems(ours=f"log_error = {log}") == ""
+
+
+def test_log_directory_is_refused_unless_it_is_new_or_empty(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(config_precheck, "_test_as_mysql", lambda test, path: test == "-x" and "private" not in path)
+    for name in ("mount/lost+found/x", "shared/syslog", "private/x"):
+        host.put(name)
+    assert host.problems(ours="log_bin = @/mount/bin\nrelay_log = @/new/deep/relay") == ""
+    assert "@/shared (server_binlog_basename)" in host.problems(ours="log_bin = @/shared/bin")
+    assert "@/private/new (server_relay_log_basename)" in host.problems(ours="relay_log = @/private/new/relay")
+    host.server("lib", "shop/t.ibd")
+    assert "mount it" in host.problems("log_bin = @/mount/bin", "log_bin = @/mount/bin")
+
+
+def test_named_time_zone_is_rejected_on_a_stopped_server_unless_it_has_that_setting(host: Host) -> None:
+    assert "Use an offset" in host.problems(ours="default_time_zone = UTC")
+    assert host.problems("default_time_zone = UTC", "default_time_zone = UTC") == ""
 
 
 def test_named_time_zone_is_rejected_on_a_new_server(host: Host) -> None:
