@@ -24,6 +24,12 @@ export LAB_COMPANION
 ifneq ($(filter bench bench-load,$(MAKECMDGOALS)),)
 export LAB_HAPROXY ?= yes
 endif
+# The demo, the tests and the benchmarks use Debian sid's MySQL. Drills create their lab with 8.4 on Debian 12.
+ifneq ($(filter demo test test-long integration system molecule bench%,$(MAKECMDGOALS)),)
+export LAB_PLATFORM ?= distribution
+else ifneq ($(filter drill drills drills-ansible soak,$(MAKECMDGOALS)),)
+export LAB_PLATFORM ?= reference
+endif
 HAS_HAPROXY := $(filter-out power production,$(LAB_COMPANION))$(call yes,$(LAB_ROUTED) $(LAB_HAPROXY))
 
 export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
@@ -51,7 +57,7 @@ PLAYBOOK := $(ANSIBLE_BIN)/ansible-playbook
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, ANSIBLE_CORE, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, ANSIBLE_CORE, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_PLATFORM, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
@@ -195,7 +201,7 @@ test-fresh: venv ## remove the packages that the tests installed, and run make t
 
 .PHONY: test-long
 # A deployed cluster takes a fifth of a core even when idle, so only the tests that use it get one.
-WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts newcomer routed distance_drills,tests/system/test_$(name)%)
+WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts package_holds newcomer routed distance_drills,tests/system/test_$(name)%)
 LAB_TESTS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
 test-long: $(if $(LAB_TESTS),prerequisites) $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
 	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)

@@ -37,6 +37,7 @@ from drills.scenarios import BY_NAME, GATE, SCENARIOS
 from drills.two_phase import mutants
 from drills.two_phase import run as two_phase
 from drills.unattended import run as unattended
+from drills.unattended import upgrades
 from drills.withdrawal import run as withdrawal
 from drills.withdrawal.incident import CASES as WITHDRAWAL_CASES
 from drills.witness import run as witness
@@ -250,7 +251,14 @@ def _maintenance() -> Iterator[Drill]:
                 name, events[name].description, MAINTENANCE, lambda o: unattended.run(_open(), [o.name], o.name)
             )
         else:
-            yield Drill(name, description, MAINTENANCE, lambda o: unattended.run(_open(), o.cases, o.name), events)
+            yield Drill(
+                name,
+                description,
+                MAINTENANCE,
+                lambda o: unattended.run(_open(), o.cases, o.name),
+                events,
+                repackages=name == upgrades.NAME,
+            )
     for name, drill in operations.DRILLS.items():
         needs, layout = (NOTHING, RELEASED_COMPANION) if name == update.NAME else (MANAGER, MAIN)
         yield Drill(name, drill.description, MAINTENANCE, _operation, drill.cases, drill.mutants, needs, layout)

@@ -45,6 +45,7 @@ def down(args: argparse.Namespace, conf: config.Config) -> int:
             hosts.down(client, lab)
             distance.forget(lab)
             lab.inventory.unlink(missing_ok=True)
+            lab.reference_marker.unlink(missing_ok=True)
         for name in hosts.labs(client, conf):
             log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
         if args.command == "purge":

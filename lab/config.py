@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from lab import layouts
+from lab import layouts, reference
 from lab.errors import LabError
 
 CHECKOUT = Path(__file__).resolve().parent.parent
@@ -21,8 +21,9 @@ DEDICATED_HOSTS = ("witness1", "proxy1", "backup1")
 """The companion ``production`` has these instead of an application host."""
 SERIES_DIRECTORIES = {series: CHECKOUT / "build" / f"mysql-{series}" for series in ("8.0", "8.4")}
 """The MySQL series that the lab installs by itself."""
+ROUTER_DIRECTORY = CHECKOUT / "build" / f"mysql-router-{reference.SERIES}"
 PRODUCTION_COMPANION = "production"
-_PRODUCTION_DEFAULTS = {"LAB_SUITE": "bookworm", "LAB_MYSQLD": "8.4", "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
+_PRODUCTION_DEFAULTS = {**reference.VARIABLES, "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
 DISTANCE_COMPANION = "distance"
 POWER_COMPANION = "power"
 RELEASED_COMPANION = "released"
@@ -80,6 +81,15 @@ class Config:
     def packages_mysql(self) -> bool:
         """Whether the hosts' Debian suite has MySQL packages. The stable releases have only MariaDB."""
         return self.suite in ("sid", "unstable")
+
+    @property
+    def has_drill_tools(self) -> bool:
+        """Whether the hosts have the reference suite, with the programs that drills need and sid's image has."""
+        return self.suite == reference.SUITE and not self.dedicated
+
+    @property
+    def reference_marker(self) -> Path:
+        return self.state / reference.REFERENCE
 
     @property
     def db_names(self) -> list[str]:
@@ -171,18 +181,28 @@ def _companion(config: Config, kind: str, layout: str) -> Config:
 
 def _installation(variable: str, text: str, program: str = "mysqld") -> Path | None:
     """Validate the path of an unpacked release archive, or return the directory of a MySQL series."""
+    if (variable, text) == ("LAB_MYSQLD", reference.DISTRIBUTION_SERIES):
+        return None
     if program == "mysqld" and text in SERIES_DIRECTORIES:
         return SERIES_DIRECTORIES[text]
     if text and not (Path(text).is_absolute() and (Path(text) / "bin" / program).is_file()):
-        raise LabError(f"{variable}={text}: must be the absolute path of a directory that contains bin/{program}")
+        series = {"LAB_MYSQLD": "8.0, 8.4, 9.7 or ", "LAB_NEXT_MYSQLD": "8.0, 8.4 or "}.get(variable, "")
+        raise LabError(f"{variable}={text}: must be {series}the absolute path of a directory with bin/{program}")
     return Path(text) if text else None
 
 
 def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) -> Config:
     """Read the configuration from the environment. An empty variable counts as not set."""
     given = os.environ if environ is None else environ
-    defaults = _PRODUCTION_DEFAULTS if given.get("LAB_COMPANION") == PRODUCTION_COMPANION else {}
+    if given.get("LAB_COMPANION") == PRODUCTION_COMPANION:
+        return _read(given, _PRODUCTION_DEFAULTS, checkout)
+    plain = _read(given, {}, checkout)
+    if reference.applies(given, exists=plain.inventory.exists(), is_marked=plain.reference_marker.exists()):
+        return _read(given, reference.VARIABLES, checkout)
+    return plain
 
+
+def _read(given: Mapping[str, str], defaults: Mapping[str, str], checkout: Path) -> Config:
     def get(name: str, default: str) -> str:
         return given.get(name) or defaults.get(name, default)
 

@@ -16,13 +16,14 @@ import docker.errors
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import bridges, disk_freeze, disks, existing_server, geography, image, installation, keys, labels
+from lab import bridges, disk_freeze, disks, existing_server, geography, hardening, image, installation, keys, labels
 from lab.config import ALL_HOSTS, DEDICATED_HOSTS, OPTIONAL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import short_name
 from lab.network import Addresses
 from lab.process import wait_until
 from lab.progress import log_progress
+from lab.vendor import repository
 
 UNIFIED = Path("/sys/fs/cgroup/unified")
 _WITH_MYSQL = ("db", "app", "backup")
@@ -126,7 +127,7 @@ def _start(api: docker.APIClient, run: str) -> bytes:
 def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresses, list[str]], None]) -> None:
     """Start every host. Running hosts are left alone, unless their SSH key is lost."""
     if not (config.packages_mysql or config.mysqld):
-        raise LabError(f"Debian {config.suite} has no MySQL packages; set LAB_MYSQLD to a directory with bin/mysqld")
+        raise LabError(f"Debian {config.suite} has no MySQL packages; set LAB_MYSQLD=8.4, or LAB_SUITE=sid for 9.7")
     if not config.ssh_key.exists() and containers(client, config):
         # The checkout was deleted and recreated at the same path without `make lab-down`.
         log_progress("found leftover hosts of this lab whose SSH key is gone: recreating them")
@@ -152,7 +153,11 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     if where.routed:
         distant = next((host for host in hosts if where.subnet(host) != where.subnet("app1")), hosts[0])
         _expect_routes(container(client, config, "app1"), where, distant)
-    if config.mysqld:
+    if config.dedicated:
+        for host in hosts:
+            hardening.apply(config, host, container(client, config, host), execute)
+        repository.serve(config, container(client, config, repository.HOST), execute)
+    elif config.mysqld:
         users = [container(client, config, host) for host in hosts if host.startswith(_WITH_MYSQL)]
         with ThreadPoolExecutor(max_workers=len(users)) as pool:
             list(pool.map(lambda target: installation.use(target, execute), users))
@@ -222,6 +227,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
         hostname=host,
         environment={"LAB_CONTAINER": config.container(host), "container": "docker"},
         labels=labels.labels(config, host) | ({labels.SPARE: "yes"} if recipe.spare else {}),
+        volumes=[hardening.BINLOG_MOUNT] if config.dedicated and host.startswith("db") else None,
         stop_signal="SIGRTMIN+3",
         host_config=client.api.create_host_config(
             binds=binds,

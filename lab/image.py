@@ -22,23 +22,25 @@ _INIT = "/usr/local/sbin/lab-init"
 _CHANGES = [f'ENTRYPOINT ["{_INIT}"]', f"LABEL {LABEL}=1"]
 _BARE = ("dbus", "openssh-server", "python3", "sudo", "systemd", "systemd-sysv")
 """All that Ansible needs."""
+_DRILL_TOOLS = ("conntrack", "python3-apt", "python3-cryptography", "python3-pymysql", "zstd")
 
 
 def tag(config: Config) -> str:
     """Return the image name, which changes with the recipe. Clones with the same recipe share the image."""
     digest = hashlib.sha256(f"{config.base_image}\0{config.suite}\0{_CHANGES}".encode())
-    digest.update(" ".join(_BARE if config.dedicated else ()).encode())
+    digest.update(" ".join(_BARE if config.dedicated else _DRILL_TOOLS * config.has_drill_tools).encode())
     for path in sorted(RECIPE.iterdir()):
         digest.update(path.name.encode() + b"\0" + path.read_bytes())
     return f"{REPOSITORY}:{digest.hexdigest()[:12]}"
 
 
 def packages_of(config: Config) -> list[str]:
-    """Return the image's packages. A stable release is minimal, so that the roles must install what they need."""
+    """Return the image's packages. Other stable releases than the reference are minimal, to test the roles."""
     if config.dedicated:
         return list(_BARE)
     lists = ["packages.txt", *(["packages-sid.txt"] if config.packages_mysql else [])]
-    return [package for name in lists for package in (RECIPE / name).read_text().split()]
+    listed = [package for name in lists for package in (RECIPE / name).read_text().split()]
+    return [*listed, *_DRILL_TOOLS * config.has_drill_tools]
 
 
 def exists(client: DockerClient, name: str) -> bool:

@@ -6,24 +6,21 @@ from collections.abc import Callable
 
 from docker.models.containers import Container
 
-from lab.config import Config
+from lab.config import ROUTER_DIRECTORY, Config
 from lab.progress import log_progress
 
 CURRENT, NEXT = "/opt/mysql", "/opt/mysql-next"
 """Mount points in a container of the installation and of the release to upgrade to."""
 MYDUMPER = "/opt/mydumper"
 """Mount point of a mydumper that is used beside the distribution's."""
+ROUTER = "/opt/mysql-router"
+"""Mount point of MySQL Router, for a suite that has no package of it."""
 WRITABLE = "-links"
 """Appended to a mount point: a writable directory with links to its files."""
 HOME = "/usr/local/mysql"
 """A link to the installation in use, as the MySQL manual recommends for a binary tarball."""
 
-_WITHOUT_PACKAGE = """mkdir -p /etc/mysql/conf.d /etc/mysql/mysql.conf.d
-printf '!includedir /etc/mysql/%s/\\n' conf.d mysql.conf.d > /etc/mysql/my.cnf
-printf '[mysqld]\\nlog_error = /var/log/mysql/error.log\\n' > /etc/mysql/mysql.conf.d/05-log.cnf
-install -d -o mysql -g mysql -m 0750 /var/log/mysql /run/mysqld
-cat > /etc/systemd/system/mysql.service <<END
-[Unit]
+UNIT = """[Unit]
 Description=MySQL Server
 After=network.target
 [Service]
@@ -38,7 +35,13 @@ Restart=on-failure
 Environment=MYSQLD_PARENT_PID=1
 [Install]
 WantedBy=multi-user.target
-END
+"""
+_WITHOUT_PACKAGE = f"""mkdir -p /etc/mysql/conf.d /etc/mysql/mysql.conf.d
+printf '!includedir /etc/mysql/%s/\\n' conf.d mysql.conf.d > /etc/mysql/my.cnf
+printf '[mysqld]\\nlog_error = /var/log/mysql/error.log\\n' > /etc/mysql/mysql.conf.d/05-log.cnf
+install -d -o mysql -g mysql -m 0750 /var/log/mysql /run/mysqld
+cat > /etc/systemd/system/mysql.service <<END
+{UNIT}END
 systemctl daemon-reload"""
 """The option files and the unit that an operator writes for a binary tarball."""
 
@@ -59,6 +62,7 @@ fi
 ln -s {HOME}/bin/mysqld /usr/sbin/mysqld
 for program in {HOME}/bin/mysql* {HOME}/bin/my_print_defaults; do ln -sf "$program" /usr/local/bin/; done
 rm -f /usr/local/bin/mysqld
+[ ! -e {ROUTER} ] || ln -s {ROUTER}/bin/mysqlrouter /usr/bin/
 # The compiled-in defaults of the distribution's package.
 cat > /etc/mysql/mysql.conf.d/10-installation.cnf <<END
 [client]
@@ -76,7 +80,8 @@ END
 
 def binds(config: Config) -> list[str]:
     """Return the bind mounts that expose the installations to a container."""
-    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT), (config.mydumper, MYDUMPER))
+    router = ROUTER_DIRECTORY if config.has_drill_tools else None
+    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT), (config.mydumper, MYDUMPER), (router, ROUTER))
     return [f"{directory}:{place}:ro" for directory, place in places if directory]
 
 

@@ -8,11 +8,12 @@ from typing import Any
 
 import yaml
 
-from lab import keys, layouts
+from lab import hardening, keys, layouts
 from lab.config import Config
 from lab.names import in_inventory
 from lab.network import Addresses
 from lab.progress import log_progress
+from lab.vendor import repository
 
 _HEAVY = {
     "drill_large_transactions": [{"megabytes": 4, "every": 5}, {"megabytes": 200}],
@@ -26,6 +27,16 @@ _ENCRYPTED = {
     "backup_key_file": "/etc/lossless-mysql-ha/backup.key",
     "mysql_ha_backup_key": "{{ lookup('password', mysql_ha_lab_secrets ~ '/backup_key', length=32) | b64encode }}",
 }
+
+
+def _of_bare_hosts(config: Config, where: Addresses) -> dict[str, Any]:
+    return {
+        **repository.variables(config, where),
+        "lab_ipv6": False,
+        "ansible_become_password": hardening.sudo_password(config),
+        "mysql_ha_port": hardening.MYSQL_PORT,
+        "server_binlog_basename": f"{hardening.BINLOG_MOUNT}/mysql-bin",
+    }
 
 
 def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
@@ -81,6 +92,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
                 **({} if where.routed or config.dedicated else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
+                **(_of_bare_hosts(config, where) if config.dedicated else {}),
                 **(_ENCRYPTED if config.binlog_encryption else {}),
                 **({"mysql_ha_acknowledgement": config.acknowledgement} if config.acknowledgement else {}),
             },

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from lab import collection_tree, conda_forge, distance, engine, faults, hosts, inventory
-from lab.config import Config
+import os
+from pathlib import Path
+
+from docker import DockerClient
+
+from lab import collection_tree, conda_forge, distance, engine, faults, hosts, installation, inventory, reference
+from lab.config import ROUTER_DIRECTORY, Config
 from lab.distance import links
+from lab.errors import LabError
 from lab.progress import log_progress
 
 
@@ -15,8 +21,32 @@ def up(conf: Config) -> None:
         client = engine.ensure()
         collection_tree.ensure()
         conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
+        if conf.has_drill_tools:
+            conda_forge.ensure(ROUTER_DIRECTORY.name, f"mysql-router {reference.SERIES}.*")
+        _settle_platform(client, conf)
         hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
     wanted = conf.distance or distance.current(conf)
     if conf.distance or wanted != links.NONE:
         distance.apply(conf, faults.open_lab(conf).where, wanted)
         log_progress(f"distance: {wanted}")
+
+
+def _settle_platform(client: DockerClient, conf: Config) -> None:
+    """Replace a drill's lab if the distribution's MySQL is needed. Refuse any other change of a lab's MySQL."""
+    if conf.packages_mysql and conf.reference_marker.exists():
+        log_progress("a drill has created this lab on stable Debian; replacing it, because this command needs sid")
+        hosts.down(client, conf)
+        conf.reference_marker.unlink()
+    existing, named = hosts.containers(client, conf), os.environ.get("LAB_MYSQLD")
+    is_for_drill = os.environ.get("LAB_PLATFORM") == reference.REFERENCE and not conf.dedicated
+    mounts = (mount for each in existing for mount in each.attrs["Mounts"])
+    has = next((Path(each["Source"]).name for each in mounts if each["Destination"] == installation.CURRENT), "")
+    described = f"lab {conf.name} exists with {has or f'MySQL {reference.DISTRIBUTION_SERIES}'}"
+    if not existing:
+        if is_for_drill and not conf.packages_mysql:
+            conf.state.mkdir(parents=True, exist_ok=True)
+            conf.reference_marker.touch()
+    elif named and has != (conf.mysqld.name if conf.mysqld else ""):
+        raise LabError(f"LAB_MYSQLD={named}: {described}; run make lab-down first, or choose another LAB_NAME")
+    elif is_for_drill and not named and conf.packages_mysql:
+        log_progress(f"{described}, and is used as it is; for 8.4 on Debian 12, run make lab-down first")

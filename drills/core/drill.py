@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from lab import config, layouts
+from lab import config, layouts, reference
 
 NOTHING, HOSTS, CLUSTER, MANAGER = "venv", "lab-up", "deployed", "managed"
 """What a drill needs, as the make target that provides it."""
@@ -50,6 +50,7 @@ class Drill:
     :param options: the further fields of ``Options`` that it uses, with their defaults.
     :param extra_cases: the cases that run only if they are named.
     :param haproxy: its semi-sync cluster needs HAProxy.
+    :param repackages: it needs the distribution's MySQL packages.
     """
 
     name: str
@@ -63,6 +64,7 @@ class Drill:
     options: Mapping[str, Any] = field(default_factory=dict)
     extra_cases: Sequence[str] = ()
     haproxy: bool = False
+    repackages: bool = False
 
     def prerequisite(self, cases: Sequence[str]) -> str:
         return HOSTS if GROUP_CASE in cases[:1] and self.needs != NOTHING else self.needs
@@ -72,6 +74,8 @@ class Drill:
         chosen = {**_DEFAULTS.get(self.layout, {}), **{name: value for name, value in given.items() if value}}
         if self.haproxy and GROUP_CASE not in cases:
             chosen.setdefault("LAB_HAPROXY", "yes")
+        if self.repackages:
+            chosen["LAB_PLATFORM"] = reference.DISTRIBUTION
         is_named_and_routed = "LAB_NAME" in chosen and chosen.get("LAB_ROUTED", "").lower() == "yes"
         if self.layout in layouts.LAYOUTS:
             chosen |= {"LAB_LAYOUT": self.layout, "LAB_COMPANION": config.DISTANCE_COMPANION}

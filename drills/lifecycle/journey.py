@@ -1,4 +1,4 @@
-"""What a new user does, on bare hosts with one job each, with the collection's archive and Ansible's defaults."""
+"""What a new user does, on hardened hosts with one job each, with the collection's archive and Ansible's defaults."""
 
 from __future__ import annotations
 
@@ -21,22 +21,23 @@ from drills.disaster.run import checks_of
 from drills.disaster.stage import ERRORS, settled
 from drills.errors import DrillError
 from drills.lifecycle import checks, source_server
+from drills.lifecycle.host_cases import HostCases
 from drills.lifecycle.source_server import CLUSTER, SOURCE, Application
 from drills.paths import REPORTS
-from drills.unattended.upgrades import OWN_TASKS
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
-from lab import ansible_core, config, engine, installation, startup
+from lab import ansible_core, config, engine, startup
 from lab import hosts as lab_hosts
 from lab.process import run as run_command
 
 NAME = "journey"
 DESCRIPTION = "An untidy 8.0 server is migrated, crashes, is upgraded, and is restored after the loss of three hosts"
 _SERVERS, _CONTROL, _PROXY, _BACKUP = ("db1", "db2"), "control1", "proxy1", "backup1"
-_NEXT = installation.NEXT + installation.WRITABLE
+_LOWER_CASE = {"lower_case_table_names": 1}
 _UNTIDY_OPTIONS = (
     "binlog_format=MIXED",
     "default_time_zone='+02:00'",
+    "lower_case_table_names=1",
     "sql_mode=NO_ENGINE_SUBSTITUTION",
     "transaction_isolation=READ-COMMITTED",
 )
@@ -88,11 +89,13 @@ class Journey:
             mysql_ha_secret=secrets.token_urlsafe(24),
             mysql_ha_source_host=source,
             mysql_ha_source_password=password,
+            server_settings=_LOWER_CASE,
             # All hosts share one machine.
             server_innodb_buffer_pool_size="128M",
             server_innodb_redo_log_capacity="128M",
         )
         self._playbooks = Playbooks(directory, self._inventory)
+        self._cases = HostCases(self._hosts, self._playbooks, _SERVERS, _CONTROL)
         self._playbooks.collections = directory / "collections"
         self._playbooks.config = directory / "ansible.cfg"
         self._playbooks.config.touch()
@@ -113,10 +116,16 @@ class Journey:
 
     def steps(self) -> Iterator[Check]:
         with self._application:
+            yield self._cases.named_time_zone()
             yield from self._migrate()
+            yield from self._cases.deployed()
             yield from self._crash()
             yield from self._upgrade()
+            yield from self._cases.unattended_upgrade()
+            yield from self._cases.vendor_unreachable()
+            yield from self._cases.rolling_update(self._application)
             yield from self._restore()
+            yield from self._cases.deployed()
             yield from self._crash()
             yield checks.backup_verified(self._playbooks.run("restore_verification"))
         yield self._application.is_on(self._hosts, *_SERVERS)
@@ -140,7 +149,7 @@ class Journey:
         )
         yield self._application.moved(waiting.began, SOURCE)
         adopted = re.findall(r"server_settings: \{(.*)\}", "\n".join(lines))
-        self._set(server_settings=yaml.safe_load("\n".join(adopted)))
+        self._set(server_settings=_LOWER_CASE | yaml.safe_load("\n".join(adopted)))
         done = self._playbooks.run("migrate_in", mysql_ha_cut_over=True)
         yield self._application.moved(done.began, SOURCE, CLUSTER)
         self._facts["write_outage_s"] = self._application.longest_pause(done.began)
@@ -174,9 +183,9 @@ class Journey:
         yield source_server.runs_events(self._hosts, new)
 
     def _upgrade(self) -> Iterator[Check]:
-        self._playbooks.run(
-            "upgrade", mysql_ha_upgrade_series="8.4", mysql_ha_upgrade_tasks=str(OWN_TASKS), next_release=_NEXT
-        )
+        self._set(server_mysql_series="8.4")
+        self._playbooks.run("upgrade", mysql_ha_upgrade_series="8.4")
+        yield self._cases.are_held()
         versions = [self._hosts.sql(name, "SELECT VERSION()") for name in _SERVERS]
         self._facts["version"] = versions[0]
         yield check("versions", [each for each in versions if not each.startswith("8.4.")], versions[0])
@@ -189,8 +198,6 @@ class Journey:
         self._application.wait(CLUSTER)
         lab_hosts.destroy(lab.client, lab.config, (*_SERVERS, _CONTROL))
         startup.up(lab.config)
-        for name in _SERVERS:
-            self._hosts.run(name, "ln", "-sfn", _NEXT, installation.HOME)
         restored = self._playbooks.run("restore_cluster")
         yield checks.says(restored, "advice", "The CA is new")
         yield checks.says(restored, "rows", "transactions from the witness")

@@ -32,6 +32,8 @@ TITLES = {
     "verified": "A backup was restored and matches the primary",
     "rows": "Every acknowledged write is on every member",
     "read_only": "Only one side takes writes",
+    "hosts": "Hardened hosts need no manual preparation",
+    "packages": "MySQL is updated only by the playbooks, and a pending update is reported",
     "encrypted": "The rows are encrypted on disk",
 }
 

@@ -50,11 +50,16 @@ def by_playbook(stage: Stage) -> None:
 
 
 def by_apt(stage: Stage) -> None:
-    """Upgrade the primary first, without waiting between hosts."""
+    """Override the holds, and upgrade the primary first, without waiting between hosts."""
     _offer(stage)
     for name in (stage.primary, *stage.replicas):
         stage.run(name, "apt-get", "update")
+        held = stage.cluster.hosts.run(name, "apt-mark", "showhold").split()
+        if "mysql-server" not in held:
+            raise DrillError(f"mysql-server is not held on {name}; run the playbook site")
+        stage.run(name, "apt-mark", "unhold", *held)
         stage.run(name, *_APT)
+        stage.run(name, "apt-mark", "hold", *held)
     stage.over()
 
 

@@ -85,9 +85,10 @@ def test_make_and_the_lab_agree_on_the_inventory(variables: dict[str, str]) -> N
 @pytest.mark.parametrize(("scenario", "companion"), [("routed_crash", "routed"), ("read_replicas", "replicas")])
 def test_routed_drill_gets_a_companion_lab(scenario: str, companion: str) -> None:
     chosen = {"LAB_COMPANION": DRILLS[scenario].environment({})["LAB_COMPANION"]}
-    expected = config.load({}).companion(companion)
+    chosen |= (platform := {"LAB_PLATFORM": "distribution"})
+    expected = config.load(platform).companion(companion)
     assert exported("ANSIBLE_INVENTORY", chosen) == str(expected.inventory)
-    assert config.load({"LAB_COMPANION": exported("LAB_COMPANION", chosen)}) == expected
+    assert config.load({**platform, "LAB_COMPANION": exported("LAB_COMPANION", chosen)}) == expected
 
 
 def exported(name: str, variables: dict[str, str]) -> str:
