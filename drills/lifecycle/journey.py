@@ -45,7 +45,7 @@ _UNTIDY = """INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so';
 INSTALL PLUGIN rpl_semi_sync_slave SONAME 'semisync_slave.so';
 CREATE TABLE shop.words (body TEXT, weight FLOAT) ENGINE = MyISAM; INSERT INTO shop.words VALUES ('a', 1.2345678);
 CREATE USER web IDENTIFIED BY RANDOM PASSWORD; GRANT ALL ON *.* TO web"""
-_OBSTACLES = ("gtid_mode", "binlog_format", "not InnoDB", "primary key", "mysql_clone.so", "web@%")
+_OBSTACLES = ("gtid_mode", "binlog_format", "not InnoDB", "mysql_clone.so", "web@%")
 _SETTINGS = ("time_zone", "sql_mode", "transaction_isolation")
 
 

@@ -19,7 +19,7 @@ DRILLS: Mapping[str, disaster.Drill] = {
     ),
     "migrate_in": disaster.Drill(
         "A server outside the inventory is migrated under load",
-        {"cut_over": migrate_in.cut_over, GROUP_CASE: migrate_in.into_group},
+        {"cut_over": migrate_in.cut_over, "without_key": migrate_in.without_key, GROUP_CASE: migrate_in.into_group},
     ),
 }
 TITLES = {
