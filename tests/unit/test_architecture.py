@@ -100,6 +100,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
     | {"flow_control", "upgrade"}
     | _HOUSEKEEPING,
+    "adoption": _SEMI_SYNC | _SERVICE | _HOUSEKEEPING | {"group", "journal", "flow_control"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal", "flow_control"} | _HOUSEKEEPING | _SERVICE,

@@ -155,7 +155,11 @@ _AUTO_INCREMENT = f"{_MARKED} AND EXTRA = 'auto_increment'"
 
 
 def with_tables(session: Session, known: Node) -> Node:
-    """Add the application tables that the account can see."""
+    return dataclasses.replace(known, tables=read_tables(session))
+
+
+def read_tables(session: Session) -> Tables:
+    """Read the application tables that the account can see."""
     within = StallTimeout(TABLES_WITHIN)
 
     def names(sql: str) -> tuple[str, ...]:
@@ -169,14 +173,13 @@ def with_tables(session: Session, known: Node) -> Node:
         # A unique key on a virtual column does not qualify, and is not marked PRI. An account may see a table but none
         # of its columns.
         keyed -= set(names(f"{_COLUMNS} AND ORDINAL_POSITION = 1")).difference(names(_MARKED), fit)
-    tables = Tables(
+    return Tables(
         count=len(engines),
         without_key=tuple(sorted(set(engines) - keyed)),
         not_innodb=tuple(sorted(name for name, engine in engines.items() if engine != "InnoDB")),
         cascading=names(_CASCADING),
         auto_increment_keys=names(_AUTO_INCREMENT),
     )
-    return dataclasses.replace(known, tables=tables)
 
 
 def with_filters(session: Session, known: Node, *, within: float) -> Node:

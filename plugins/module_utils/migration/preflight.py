@@ -10,6 +10,7 @@ from typing import Collection, Iterator, Mapping, Optional, Sequence
 from ..backup.manifest import CLONE, MYSQLDUMP
 from ..group.preflight import check_tables
 from ..group.state import SINGLE_PRIMARY, Tables
+from ..server.account_hosts import is_host_name
 from ..server.dialect import Dialect, version_tuple
 from ..server.unfit_tables import UnfitTables, check_engines, listed
 from ..upgrade import checks as upgrade
@@ -26,7 +27,6 @@ PRIVILEGES = (
 """What the account on the source needs: to copy it, to replicate from it, and to make it read-only."""
 _GTID_MODES = ("OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")
 _MANAGED_PLUGINS = re.compile("rpl_semi_sync_.*|clone|auth_socket|group_replication|keyring_.*")
-_ADDRESS_PATTERN = re.compile(r"localhost|[\d.%_/]*|.*:.*")
 _RUN = "Run on the source:"
 
 
@@ -238,7 +238,7 @@ def _accounts(source: SourceFacts) -> Iterator[Obstacle]:
             statements,
             name=account,
         )
-    named = [account for account, host in source.hosts.items() if not _ADDRESS_PATTERN.fullmatch(host)]
+    named = [account for account, host in source.hosts.items() if is_host_name(host)]
     if named and source.variables.get("skip_name_resolve") == "OFF":
         yield Obstacle(
             f"the members resolve no host names, so these accounts cannot log in: {listed(named)}",

@@ -207,7 +207,7 @@ def online(session: Session, *, within: float) -> dict[str, Any]:
     return {"online": True}
 
 
-def _connect(login: Login, timeout: float) -> Session:
+def connect(login: Login, timeout: float) -> Session:
     """Connect to the server, retrying while it starts."""
     return Deadline(timeout).retry(
         lambda: Session.connect("this server", "localhost", 0, login, within=5.0),
@@ -232,15 +232,15 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     if args.command == "adopt":
         # Read the MySQL root password, if any, from stdin: an argument would be visible in the process list.
         password = sys.stdin.readline().rstrip("\n")
-        answer = local_account.adopt(login, password, _option_files(), dry=args.check, within=args.within)
+        answer = local_account.adopt(login, password, read_client_options(), dry=args.check, within=args.within)
         if args.config and answer["answers"]:
             # The adoption has succeeded. Without this key the role runs the command status, which reports the error.
-            with contextlib.suppress(HaError), contextlib.closing(_connect(login, 0.0)) as session:
+            with contextlib.suppress(HaError), contextlib.closing(connect(login, 0.0)) as session:
                 answer["status"] = _status(session, args)
         _print_json(answer)
         return 0
     try:
-        session = _connect(login, 0.0 if args.command == "status" else args.within)
+        session = connect(login, 0.0 if args.command == "status" else args.within)
     except ConnectFailed as error:
         _print_json(dict(error.as_result(), answers=False, kind=error.kind))
         return 0 if args.command == "status" else 1
@@ -254,7 +254,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         elif args.command == "online":
             answer = online(session, within=args.within)
         else:
-            tls_reload.reload_tls(session, lambda: _connect(login, 0.0), within=args.within)
+            tls_reload.reload_tls(session, lambda: connect(login, 0.0), within=args.within)
             answer = {"reloaded": True}
     except HaError as error:
         _print_json(error.as_result())
@@ -269,7 +269,7 @@ def _status(session: Session, args: argparse.Namespace) -> dict[str, Any]:
     return status(session, args.config, args.acknowledgement, within=args.within, keyring_file=args.keyring_file)
 
 
-def _option_files() -> dict[str, dict[str, str]]:
+def read_client_options() -> dict[str, dict[str, str]]:
     """Read the client credentials in root's ``~/.my.cnf`` and in the option file of Debian's packages."""
     found = {}
     for path in (os.path.expanduser("~/.my.cnf"), local_account.DEBIAN_CNF):

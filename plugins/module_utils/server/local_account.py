@@ -39,15 +39,8 @@ def adopt(
     :returns: ``answers``, ``runs``, and ``made``: the accounts that were created, or would be in a dry run. If every
         login fails, also the server's error messages.
     """
-    candidates = [("", login)]
-    if password:
-        candidates.append(("the given password", dataclasses.replace(login, password=password)))
-    for path, options in option_files.items():
-        if "user" in options or "password" in options:
-            user = options.get("user", login.user)
-            candidates.append((path, dataclasses.replace(login, user=user, password=options.get("password", ""))))
     refused = []
-    for origin, candidate in candidates:
+    for origin, candidate in list_logins(login, password, option_files):
         try:
             session = Session.connect("this server", "localhost", 0, candidate, within=within)
         except ConnectFailed as error:
@@ -69,6 +62,18 @@ def adopt(
             session.close()
         return {"answers": True, "runs": True, "made": missing}
     return {"answers": False, "runs": True, "made": [], "msg": "; ".join(refused)}
+
+
+def list_logins(login: Login, password: str, option_files: Mapping[str, Mapping[str, str]]) -> list[tuple[str, Login]]:
+    """Return the logins to try, each with the origin of its password."""
+    candidates = [("", login)]
+    if password:
+        candidates.append(("the given password", dataclasses.replace(login, password=password)))
+    for path, options in option_files.items():
+        if "user" in options or "password" in options:
+            user = options.get("user", login.user)
+            candidates.append((path, dataclasses.replace(login, user=user, password=options.get("password", ""))))
+    return candidates
 
 
 def _create_accounts(session: Session, login: Login, users: Sequence[str], *, within: float) -> None:

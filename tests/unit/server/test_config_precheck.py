@@ -196,7 +196,7 @@ def test_root_option_file_is_parsed_like_the_client_does(
     monkeypatch.setenv("HOME", str(host.root))
     host.put(".my.cnf", "[client] # all\n!includedir @/.my.cnf.d/\nuser = dba\n")
     host.put(".my.cnf.d/root.cnf", f"[mysql]\npassword = {written}\n[mysqldump]\npassword = other\n")
-    assert local._option_files()[f"{host.root}/.my.cnf"] == {"user": "dba", "password": meant}
+    assert local.read_client_options()[f"{host.root}/.my.cnf"] == {"user": "dba", "password": meant}
 
 
 @pytest.mark.parametrize(

@@ -125,8 +125,8 @@ def test_adopt_adds_the_status_on_request(monkeypatch, capsys, options, answers,
 
     monkeypatch.setattr("sys.stdin", io.StringIO("\n"))
     monkeypatch.setattr(local.local_account, "adopt", lambda *_arguments, **_options: {"answers": answers})
-    monkeypatch.setattr(local, "_option_files", dict)
-    monkeypatch.setattr(local, "_connect", lambda *_arguments: io.StringIO())
+    monkeypatch.setattr(local, "read_client_options", dict)
+    monkeypatch.setattr(local, "connect", lambda *_arguments: io.StringIO())
     monkeypatch.setattr(local, "status", status)
     assert local.main(["adopt", *options]) == 0
     printed = json.loads(capsys.readouterr().out)
