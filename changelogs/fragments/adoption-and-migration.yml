@@ -7,3 +7,8 @@ security_fixes:
     set ``restored.login_password`` of ``mysql_clone``.
 minor_changes:
   - "``migrate_in`` and ``migrate_back`` accept and compare tables without a primary key, except for an InnoDB Cluster."
+bugfixes:
+  - >-
+    ``site`` lists the obstacles to adopting running servers before it changes one, and the primary takes writes again
+    directly after its restart. A refusal used to leave it read-only. Accounts with a host name, which the restart locked
+    out, are now an obstacle.

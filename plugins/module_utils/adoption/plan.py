@@ -58,7 +58,8 @@ def decide(surveys: Mapping[str, Survey], desired: DesiredState, group: Optional
     primary = min((*followed, *kept, *(serving if all_read else ())), key=lambda each: not each.writable, default=None)
     reasons = [reason for each in used.values() for reason in _check_restart(each, bool(sources))]
     if primary is None:
-        in_use = any(each.state.writable and each.state.receiver for each in used.values())
+        states = (each.state for name, each in used.items() if name not in desired.expendable)
+        in_use = any(each.writable and each.receiver for each in states)
         return Verdict((_no_primary(used), *reasons) if in_use or (sources and all_read) else ())
     situation = _predict(used, desired, primary, {each.name for each in (primary, *kept) if each.writable})
     chosen = Primary(primary.name, primary.server_uuid, "it is in use")
@@ -101,12 +102,14 @@ def _check_restart(survey: Survey, replicates: bool) -> Iterator[Reason]:
         yield make_reason(
             "adoption_replica_stopped",
             f"replication does not run on {name}, so it would not receive the collection's accounts",
-            f"Run START REPLICA there. To clone it instead, run RESET REPLICA ALL, and add -e mysql_ha_expendable={name}.",
+            f"Run START REPLICA there. To clone it instead, run STOP REPLICA and RESET REPLICA ALL,"
+            f" and add -e mysql_ha_expendable={name}.",
         )
     if survey.named_accounts and not state.receiver:
         yield make_reason(
             "adoption_host_names",
-            f"members resolve no host names, so these accounts of {name} could not log in: {listed(survey.named_accounts)}",
+            f"members resolve no host names, so these accounts of {name} could not log in:"
+            f" {listed(survey.named_accounts)}",
             "Give each an address or a subnet with RENAME USER, or lock it if it is unused.",
         )
 
@@ -115,7 +118,7 @@ def _with_advice(reason: Reason) -> Reason:
     """Replace a next step that works only on a deployed server."""
     clone = "add -e mysql_ha_expendable=NAME, which replaces that server's data with a clone."
     advice = {
-        "settings_drift": "Remove them from its option files and with RESET PERSIST. Then use SET GLOBAL, or restart it.",
+        "settings_drift": "Remove them from its option files or with RESET PERSIST. Then use SET GLOBAL, or restart.",
         "several_writable": "Run SET GLOBAL super_read_only = ON on those that the applications do not use.",
         "primary_offline": "Run SET GLOBAL offline_mode = OFF on it.",
         "errant_transactions": "If they changed no data, run on the primary for each: SET gtid_next = 'GTID'; BEGIN;"

@@ -14,7 +14,11 @@
     rebuild: "{{ __innodb_cluster_rebuild | default([]) }}"
     donor: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_donor') or omit }}"
     clone_bandwidth: "{{ query('lossless.mysql_ha.value', 'mysql_ha_clone_bandwidth') | reject('none') | first | default(omit) }}"
-    migrate: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_migrate') }}"
+    # An operator who lets site restart an adopted primary has accepted an outage.
+    migrate: >-
+      {{ lookup('lossless.mysql_ha.value', 'mysql_ha_migrate')
+         or (__server_adoption.stdout is defined and (__server_adoption.stdout | from_json).writable | length > 0
+             and lookup('lossless.mysql_ha.value', 'mysql_ha_restart_primary')) }}
     # The group service joins instead: it compares GTID sets first, and can also bootstrap a group.
     # MySQL's own rejoin waits five minutes between two attempts, and cannot be interrupted during one.
     settings: >-

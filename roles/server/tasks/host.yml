@@ -6,6 +6,7 @@
     library: "{{ __server_library }}"
     paths: >-
       {{ __server_mysqld_paths + [__server_library, __server_config, __server_dictionary, __server_apparmor_profile, server_socket,
+                                 __server_keeper_config, __server_group_config,
                                  __server_sidecar_config, __server_initializing] }}
     contents: ["{{ __server_config }}"]
     units: ["{{ __server_unit }}"]

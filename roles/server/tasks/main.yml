@@ -25,6 +25,13 @@
     - name: Configure and start
       when: not server_is_new | bool
       block:
+        - name: Find the obstacles to adopting running servers
+          ansible.builtin.include_tasks: adoption_check.yml
+          when:
+            - not __server_host.paths[__server_keeper_config].exists and server_awaits_clone is not defined
+            - __server_may_adopt | bool
+            - not ansible_check_mode or __server_host.library == lookup('lossless.mysql_ha.library_archive', digest=true)
+
         - name: Keep other packages from repointing my.cnf
           ansible.builtin.include_tasks: alternative.yml
           when:

@@ -5,6 +5,15 @@
     __server_start_state: restarted
   any_errors_fatal: true
 
+# At once, so that no later refusal or failure leaves it read-only.
+- name: Restart | Let a primary that is being adopted take writes again
+  ansible.builtin.command:
+    argv: "{{ __server_adoption_command + ['reopen'] }}"
+    stdin: "{{ __server_adoption.stdout | string }}"
+  changed_when: true
+  when: __server_adoption.stdout is defined and inventory_hostname in (__server_adoption.stdout | from_json).writable
+  any_errors_fatal: true
+
 - name: Restart | Resume replication before restarting the next server
   ansible.builtin.command:
     argv: >-

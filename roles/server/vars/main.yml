@@ -53,6 +53,15 @@ __server_verifies_binlog: >-
      and server_settings | select('search', 'source.verify.checksum') | list | length == 0 }}
 __server_keyring_file: "{{ lookup('lossless.mysql_ha.value', 'server_keyring_file') }}"
 __server_keyring: "{{ __server_keyring_found.stdout | from_json }}"
+__server_keeper_config: /etc/lossless-mysql-ha/keeper.json
+__server_group_config: /etc/lossless-mysql-ha/group.json
+__server_play_paths: "{{ ansible_play_batch | map('extract', hostvars, ['__server_host', 'paths']) | map('dict2items') | flatten }}"
+# No host has the services of a deployed cluster, and one has a data directory.
+__server_may_adopt: >-
+  {{ __server_play_paths | selectattr('key', 'in', [__server_keeper_config, __server_group_config]) | map(attribute='value.exists') is not any
+     and __server_play_paths | selectattr('key', 'search', '/mysql[.]ibd$') | map(attribute='value.exists') is any }}
+__server_adoption_command: >-
+  {{ __server_run_module + [__server_package ~ '.adoption.program', '--socket', server_socket, '--prefix', server_replication_user_prefix] }}
 # A running server that this role has not configured yet.
 __server_is_adopted: "{{ not __server_host.paths[__server_config].exists and __server_access.answers }}"
 __server_ca_is_down: "{{ server_tls_ca_host in groups.lossless_unreachable | default([]) }}"
