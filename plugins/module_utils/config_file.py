@@ -7,6 +7,7 @@ An error reports the line number but never the value, which may be a secret.
 from __future__ import annotations
 
 import json
+import math
 import os
 import stat
 from pathlib import Path
@@ -51,7 +52,7 @@ def read_private(path: str, next_step: str) -> str:
     """
     try:
         mode = stat.S_IMODE(os.stat(path).st_mode)
-        text = Path(path).read_text(encoding="utf-8")
+        text = Path(path).read_text(encoding="utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
         raise HaError(
             "config_unreadable",
@@ -96,6 +97,10 @@ class Document:
         while path not in self._lines:
             path = path[:-1]
         return self._lines[path]
+
+    def place(self, line: int) -> KeyPath:
+        """Return the location of the first value on a line that an error has named."""
+        return next(place for place, its_line in self._lines.items() if its_line == line)
 
     def invalid(self, place: KeyPath, why: str) -> HaError:
         """Build the error to raise for the value at ``place``."""
@@ -148,8 +153,9 @@ class Document:
                 raise self.invalid((key,), f"{key} must be an absolute path")
 
     def require_kind(self, value: Any, place: KeyPath, kind: Kind) -> None:
-        """Check the type of a value. A JSON boolean does not count as a number."""
-        if not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
+        """Check the type of a value. Neither a boolean nor NaN, which passes every range check, is a number."""
+        is_nan = isinstance(value, float) and math.isnan(value)
+        if is_nan or not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
             raise self.invalid(place, f"{self._name(place)} must be {_KIND_NAMES[kind]}")
 
     @staticmethod

@@ -207,19 +207,19 @@ def mysql_size(value: Any) -> str:
     return str(round(found))
 
 
-def _is_off(value: Any) -> bool:
+def is_off(value: Any) -> bool:
     return str(value).strip().lower() in ("off", "no", "false")
 
 
 def seconds_or_off(value: Any) -> float:
     """Parse a time limit that 0, or a word such as off, disables."""
-    return 0.0 if _is_off(value) else seconds(value)
+    return 0.0 if is_off(value) else seconds(value)
 
 
 def port_or_off(value: Any) -> int:
     """Parse the port of a service that 0, or a word such as off, disables."""
     try:
-        return 0 if _is_off(value) else int(number(0, 65535)(value))
+        return 0 if is_off(value) else int(number(0, 65535)(value))
     except InvalidValue as error:
         raise InvalidValue(f"{error}, or off") from error
 
@@ -311,7 +311,7 @@ def list_of(kind: Parser, separators: str = ",") -> Parser:
     """Return a parser for a list, which also accepts a comma-separated string or a single entry."""
 
     def parse_list(value: Any) -> list[Any]:
-        found = _parsed(value, "[")
+        found = decode(value, "[")
         if isinstance(found, str):
             found = [entry for entry in re.split(f"[{separators}]", found) if entry.strip()]
         elif not isinstance(found, (list, tuple)):
@@ -331,7 +331,7 @@ def mappings(*needed: str, **kinds: Parser) -> Parser:
     one = mapping(*needed, **kinds)
 
     def kind(value: Any) -> list[dict[str, Any]]:
-        found = _parsed(value, "[{-")
+        found = decode(value, "[{-")
         return [one(entry) for entry in (found if isinstance(found, (list, tuple)) else [found])]
 
     return kind
@@ -345,7 +345,7 @@ def mapping(*needed: str, **kinds: Parser) -> Parser:
     """
 
     def kind(value: Any) -> dict[str, Any]:
-        found = _parsed(value, "{")
+        found = decode(value, "{")
         if not isinstance(found, Mapping):
             raise InvalidValue('a mapping, such as {"name": "value"}')
         given = {str(key): entry for key, entry in found.items() if entry is not None}
@@ -363,19 +363,7 @@ def _entry(key: str, value: Any, kinds: Mapping[str, Parser]) -> Any:
         raise InvalidValue(f"a mapping in which {key} is {error}") from error
 
 
-def strict_mapping(**kinds: Parser) -> Parser:
-    """Return a parser for a mapping that rejects unknown keys."""
-
-    def kind(value: Any) -> dict[str, Any]:
-        found: dict[str, Any] = mapping(**kinds)(value)
-        if set(found) - set(kinds):
-            raise InvalidValue(f"a mapping with no keys other than {', '.join(kinds)}")
-        return found
-
-    return kind
-
-
-def _parsed(value: Any, begins: str) -> Any:
+def decode(value: Any, begins: str) -> Any:
     """Decode a string as JSON or YAML if it starts with one of the characters in ``begins``."""
     if not isinstance(value, str) or not value.strip().startswith(tuple(begins)):
         return value

@@ -6,54 +6,9 @@ from __future__ import annotations
 
 from typing import Any, Callable, Mapping, NamedTuple
 
-from . import applications, values
+from . import applications, nested, values
 from .values import Parser
 
-MODE = values.one_of("whole", "recent_time", "recent_binlog", "snapshot", "business")
-LIMITS = values.strict_mapping(
-    statement_timeout=values.seconds,
-    catch_up_timeout=values.seconds,
-    within=values.seconds,
-    lock_timeout=values.seconds,
-    max_threads_running=values.number(0),
-    max_latency=values.seconds,
-    max_differences=values.number(1),
-    listed=values.number(0),
-    max_rows_without_key=values.number(0),
-)
-_ASSERTIONS = values.mappings("name")
-_RUNS = values.mappings(
-    *("name", "modes", "on_calendar"),
-    name=values.text,
-    on_calendar=values.strict_text,
-    modes=values.names(MODE),
-    replicas=values.names(),
-    include=values.list_of(values.text),
-    exclude=values.list_of(values.text),
-    time_column=values.text,
-    time_zone=values.strict_text,
-    look_back=values.seconds,
-    first_window=values.seconds,
-    assertions=_ASSERTIONS,
-    reveal=values.yes_no,
-    limits=LIMITS,
-    keep=values.number(0),
-)
-_DELAY = values.whole_seconds(0, 2**31 - 1)
-"""Whole seconds, in the range of SOURCE_DELAY."""
-_MEMBERS = values.mappings(
-    *("name", "host"),
-    name=values.text,
-    host=values.address,
-    port=values.number(1, 65535),
-    replication_port=values.number(1, 65535),
-    zone=values.text,
-    city=values.text,
-    priority=values.number(),
-    acknowledges=values.yes_no,
-    replication_delay=_DELAY,
-    never_promote=values.yes_no,
-)
 _ROUND_TRIPS = values.mappings("between", "rtt", between=values.list_of(values.label), rtt=values.milliseconds)
 
 
@@ -112,14 +67,14 @@ TYPES: Mapping[str, Type] = {
     "codes": Type("list", _choices, takes_arguments=True),
     "addresses": Type("list", values.names(values.address)),
     "virtual_addresses": Type("list", values.names(values.virtual_address)),
-    "modes": Type("list", values.names(MODE)),
-    "members": Type("list", _MEMBERS),
+    "modes": Type("list", values.names(nested.MODE)),
+    "members": Type("list", nested.MEMBERS),
     "round_trips": Type("list", _ROUND_TRIPS),
     "databases": Type("list", applications.databases),
     "users": Type("list", applications.users),
-    "runs": Type("list", _RUNS),
-    "assertions": Type("list", _ASSERTIONS),
-    "limits": Type("mapping", LIMITS),
+    "runs": Type("list", nested.RUNS),
+    "assertions": Type("list", nested.ASSERTIONS),
+    "limits": Type("mapping", nested.LIMITS),
 }
 
 

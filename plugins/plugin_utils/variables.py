@@ -26,6 +26,8 @@ from ansible.utils.display import Display
 from ..module_utils import detection
 from . import schema, values, weak_secrets
 from .ansible_versions import decrypt, read_host_variable
+from .nested import ROLE_KINDS
+from .nested_values import InvalidEntry, find_doubts
 from .values import InvalidValue, Parser
 from .variable_types import build_parser
 
@@ -115,9 +117,12 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
                 f" spaces twice: -e \"{name}='{found} {rest}'\""
             )
         try:
-            return variable.kind(found)
+            parsed = variable.kind(found)
         except InvalidValue as expected:
             raise AnsibleLookupError(_invalid_value_message(source, variable, found, host, expected)) from None
+        for doubt in find_doubts(variable.kind, found, (source,)):
+            Display().warning(doubt)
+        return parsed
     else:
         if variable.default is not _NO_DEFAULT:
             return variable.default(read) if callable(variable.default) else variable.default
@@ -160,6 +165,9 @@ def host_value(name: str, host_vars: Mapping[str, Any], host: str) -> Any:
 
 def _invalid_value_message(name: str, variable: Variable, found: Any, host: str, expected: InvalidValue) -> str:
     subject = f"{name} of {host}" if host else name
+    if isinstance(expected, InvalidEntry):
+        is_hidden = variable.secret or len(repr(found)) > 80
+        return f"{subject} is {'invalid' if is_hidden else repr(found)}: {expected}."
     return f"{subject} is {'invalid' if variable.secret else repr(found)}; it must be {expected}."
 
 
@@ -194,7 +202,7 @@ def role_variables(role: str) -> Mapping[str, Variable]:
         if same or default == _FROM_INVENTORY:
             kind = VARIABLES[same[1] if same else "mysql_ha_members"].kind
         else:
-            kind = _parser_for_option(option)
+            kind = ROLE_KINDS.get(name) or _parser_for_option(option)
         secret = bool(option.get("no_log")) or "dict" in (option["type"], option.get("elements"))
         found[name] = Variable(kind, _EMPTY.get(option["type"], _NO_DEFAULT), secret=secret)
     return found

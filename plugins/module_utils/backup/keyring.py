@@ -42,9 +42,9 @@ def key_id(key: bytes) -> str:
 
 
 def parse_key(text: str) -> Optional[bytes]:
-    """Decode a key from base64, ignoring whitespace. Return None if the text is not a key."""
+    """Decode a key from base64, ignoring whitespace and a byte order mark. Return None if the text is not a key."""
     try:
-        key = base64.b64decode("".join(text.split()), validate=True)
+        key = base64.b64decode("".join(text.lstrip("\ufeff").split()), validate=True)
     except ValueError:
         return None
     return key if len(key) == KEY_SIZE else None

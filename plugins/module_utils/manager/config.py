@@ -21,6 +21,7 @@ from ..failover.plan import NEVER, TO_REMAINING, Request
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import ACKNOWLEDGEMENTS, DELAYED, WITHDRAWN, Member
+from ..topology.places import fold
 from . import hook_template, verdict
 from .access import Https, parse_https, parse_tokens
 from .backup_hosts import BackupHost, registered
@@ -109,7 +110,7 @@ class ClusterConfig:
             return self.members
         above = max(m.priority for m in self.members) - min(m.priority for m in self.members) + 1
         return tuple(
-            dataclasses.replace(m, priority=m.priority + above) if m.zone == self.preferred_zone else m
+            dataclasses.replace(m, priority=m.priority + above) if fold(m.zone) == fold(self.preferred_zone) else m
             for m in self.members
         )
 
@@ -242,6 +243,7 @@ def load(path: str) -> Config:
 def parse(text: str, path: str = PATH) -> Config:
     """Parse the configuration text. Raises the same errors as ``load``; none of them quotes a secret."""
     document = Document(text, path, _NEXT_STEP)
+    _refuse_control_characters(document, (), document.data)
     top = document.fields(document.data, (), _TOP_REQUIRED, _TOP_OPTIONAL)
     if not top["clusters"]:
         raise document.invalid(("clusters",), "clusters is empty: there is nothing to monitor")
@@ -274,6 +276,19 @@ def parse(text: str, path: str = PATH) -> Config:
         recoveries_at_once=top["recoveries_at_once"],
         tick=float(top["tick"]),
     )
+
+
+def _refuse_control_characters(document: Document, place: KeyPath, value: Any) -> None:
+    """Check what is printed to terminals and logs, and a hook's arguments, with which it could not start."""
+    if isinstance(value, (dict, list)):
+        for key, entry in value.items() if isinstance(value, dict) else enumerate(value):
+            if key not in ("body", "headers", "tokens"):
+                _refuse_control_characters(document, (*place, key), entry)
+    elif isinstance(value, str):
+        # Line breaks pass: stored files have them where YAML's block notation was used.
+        is_printed = place[-1] in ("name", "host", "zone", "city", "reason", "user", "url")
+        if re.search(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]" if is_printed else r"\x00", value):
+            raise document.invalid(place, "the value has a control character; remove it")
 
 
 def _failure_timeout(document: Document, number: int, entry: Any) -> float:
@@ -320,9 +335,10 @@ def _cluster(
             f"max_write_stall must be at least {SHORTEST_WRITE_STALL:g} seconds, or 0 to turn it off",
         )
     members, never = _members(document, place, values["members"])
-    zones = {m.zone for m in members if m.zone}
-    if values["preferred_zone"] and values["preferred_zone"] not in zones:
-        raise document.invalid((*place, "preferred_zone"), "no member is in the preferred_zone")
+    zones = sorted({m.zone for m in members if m.zone})
+    if values["preferred_zone"] and fold(values["preferred_zone"]) not in map(fold, zones):
+        known = f"use one of {', '.join(zones)}" if zones else "set the members' zones"
+        raise document.invalid((*place, "preferred_zone"), f"no member is in the preferred_zone; {known}")
     hooks = document.fields(values["hooks"], (*place, "hooks"), {}, _HOOKS)
     replication_place = (*place, "replication")
     replication = document.fields(values["replication"], replication_place, {}, _REPLICATION_OPTIONAL)
@@ -536,7 +552,7 @@ def _parse_time_of_day(text: str) -> Optional[float]:
 
 def _parse_timestamp(text: str) -> Optional[float]:
     try:
-        read = datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%SZ")
+        read = datetime.datetime.strptime(text.upper(), "%Y-%m-%dT%H:%M:%S%z")
     except ValueError:
         return None
-    return read.replace(tzinfo=datetime.timezone.utc).timestamp()
+    return read.timestamp()

@@ -246,7 +246,7 @@ def _preferred(layout: Layout, primary: Member, candidates: Sequence[Member]) ->
     """Return the candidates that ``failover/election.py`` ranks first. Among them, replication progress decides."""
 
     def rank(member: Member) -> tuple[bool, int, bool]:
-        preferred = bool(layout.preferred_zone) and member.zone == layout.preferred_zone
+        preferred = bool(layout.preferred_zone) and places.fold(member.zone) == places.fold(layout.preferred_zone)
         return preferred, member.priority, places.key_of(CITY, member) == places.key_of(CITY, primary)
 
     best = max(rank(m) for m in candidates)

@@ -101,10 +101,8 @@ PREFLIGHT = tasks("backup", "preflight")
     ],
 )
 def test_preflight_refuses_invalid_schedule(fulls: list[Any], valid: bool) -> None:
-    (task,) = (task for name, task in PREFLIGHT.items() if "Validate the full backup schedules" in name)
-    conditions = task["ansible.builtin.assert"]["that"]
-    found = [variable("backup", str(condition), backup_fulls=fulls) for condition in conditions]
-    assert all(found) is valid
+    errors = variable("backup", "query('lossless.mysql_ha.unclear', 'backup')", backup_fulls=fulls)
+    assert [error.split()[0] for error in errors] == ([] if valid else ["backup_fulls"])
     installing = ("package", "command", "file", "template", "copy", "include_role", "systemd")
     changing = [
         name for name, task in PREFLIGHT.items() if any(f"ansible.builtin.{word}" in task for word in installing)

@@ -505,7 +505,7 @@ UNCLEAR: list[tuple[dict[str, Any], list[str]]] = [
     ({"mysql_ha_tls_key": True}, ["mysql_ha_tls_key of db1 is invalid; it must be text"]),
     (
         {"manager_clusters": "[{password: canary}, 7]"},
-        ["manager_clusters of db1 is invalid; it must be a mapping"],
+        ["manager_clusters of db1 is invalid: [1] is not valid; it must be a mapping"],
     ),
 ]
 

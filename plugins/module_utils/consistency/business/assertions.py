@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import dataclasses
 import decimal
+import difflib
 import math
 import re
+import unicodedata
 from typing import Any, Iterator, Mapping, Optional
 
 from ...refusal import Reason, Refusal
+from ...units import parse_duration
 from . import read_only_sql
 
 EQUAL, ZERO_ROWS, TOLERANCE = "equal", "zero_rows", "tolerance"
@@ -76,7 +79,8 @@ def parse(entries: Any) -> tuple[Assertion, ...]:
     if len(entries) > MAX_ASSERTIONS:
         reasons.append(_reason("the list", "", f"more than {MAX_ASSERTIONS} assertions"))
     names: dict[str, int] = {}
-    for number, entry in enumerate(entries[:MAX_ASSERTIONS], 1):
+    for number, given in enumerate(entries[:MAX_ASSERTIONS], 1):
+        entry = {key: _normalize(key, value) for key, value in given.items()} if isinstance(given, Mapping) else given
         label = _label(entry, number)
         if not isinstance(entry, Mapping):
             reasons.append(_reason(label, "", "must be a mapping"))
@@ -93,6 +97,23 @@ def parse(entries: Any) -> tuple[Assertion, ...]:
     if reasons:
         raise Refusal.of(reasons).as_error()
     return tuple(found)
+
+
+def _normalize(key: Any, value: Any) -> Any:
+    """Convert the usual spellings of a value. Anything else is returned for the validation to report."""
+    if not isinstance(value, str):
+        return value
+    text = value.lstrip("\ufeff")
+    if key == "name":
+        return "".join(" " if unicodedata.category(each) == "Zs" else each for each in text)
+    if key in ("expect", "severity"):
+        word = re.sub("[- ]", "_", text.strip().lower())
+        return word if word in (*EXPECTATIONS, *SEVERITIES) else text
+    if key == "timeout":
+        return parse_duration(text) or text
+    if key == "max_rows" and re.fullmatch("[0-9]{1,9}", text.strip()):
+        return int(text)
+    return text
 
 
 def _empty(entries: Any) -> Reason:
@@ -132,7 +153,8 @@ def _not_a_read(label: str, key: str, why: str) -> Reason:
 def _validate_entry(entry: Mapping[Any, Any], label: str) -> Iterator[Reason]:
     unknown = sorted(str(key) for key in entry if key not in KEYS)
     for key in unknown:
-        yield _reason(label, key, f"unknown key; valid keys are {', '.join(KEYS)}")
+        nearest = "".join(f" (did you mean {name}?)" for name in difflib.get_close_matches(key.lower(), KEYS, 1))
+        yield _reason(label, key, f"unknown key{nearest}; valid keys are {', '.join(KEYS)}")
     for key, why in (
         ("name", _validate_name(entry.get("name"))),
         ("expect", _validate_choice(entry.get("expect"), EXPECTATIONS)),
@@ -142,7 +164,8 @@ def _validate_entry(entry: Mapping[Any, Any], label: str) -> Iterator[Reason]:
         ("tolerance", _validate_tolerance(entry)),
     ):
         if why:
-            yield _reason(label, key, why)
+            shown = key != "name" and why.startswith("must be")
+            yield _reason(label, key, f"{why}, not {entry[key]!r:.100}" if shown else why)
     yield from _validate_statements(entry, label)
 
 

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import codecs
 import dataclasses
 import http.client
 import json
@@ -153,7 +154,7 @@ def read_token(path: str) -> str:
     """
     try:
         mode = stat.S_IMODE(os.stat(path).st_mode)
-        token = Path(path).read_text(encoding="ascii").strip()
+        token = Path(path).read_bytes().removeprefix(codecs.BOM_UTF8).decode("ascii").strip()
     except (OSError, UnicodeDecodeError) as error:
         why = error.strerror if isinstance(error, OSError) else "not a text file"
         raise HaError(
