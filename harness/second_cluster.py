@@ -30,6 +30,7 @@ class SecondCluster:
         shared = yaml.safe_load((CHECKOUT / "lab" / "group_vars" / "all.yml").read_text())
         self.passwords = {key: f"{secrets.token_hex(12)}+aA1" for key in shared if key.endswith("_password")}
         own = {"mysql_ha_cluster": name, "mysql_ha_vip_addresses": [self.vip], **self.passwords}
+        own["mysql_ha_ignore_variables"] = ["mysql_ha_lab_secrets"]  # No password reads it here.
         control = {f"{name}-control": self.host(self.control)}
         self.inventory: dict[str, Any] = {
             "vars": {**inventory.build(lab.config, lab.where, [])["all"]["vars"], **shared, **own},
