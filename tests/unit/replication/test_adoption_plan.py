@@ -58,7 +58,7 @@ def judge(names=UUIDS, desired=DESIRED, group=None, **changes):
         ({"db2": {"settings": {"replica_skip_errors": "1062"}}}, "settings_drift"),
         ({"db2": {"settings": {"@persisted.sync_binlog": "0"}}}, "settings_drift"),
         ({"db2": {"settings": {"@persisted.read_only": "ON"}}}, "settings_drift"),
-        ({"desired": dataclasses.replace(DESIRED, k=3)}, "acknowledgements_impossible"),
+        ({"desired": dataclasses.replace(DESIRED, k=3, survive=())}, "acknowledgements_impossible"),
         ({"group": Group(SINGLE_PRIMARY, False)}, "migration_not_asked_for"),
         ({"group": Group(SINGLE_PRIMARY, True), "db1": {"tables": Tables(1, ("a.b",))}}, "tables_without_primary_key"),
     ],
