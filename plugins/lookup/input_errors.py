@@ -13,6 +13,7 @@ description:
   - Checks the extra variables and those of the cluster's hosts for unknown names, empty targets, values that were cut
     at a space, and one-run permissions in the inventory. See C(docs/validation.md).
   - Returns the findings that stop the given playbook, and shows the others as warnings.
+  - Checks the services' settings and the certificates that the playbook would install.
   - For V(validate) it also checks all values, and returns every finding.
 options:
   _terms:
@@ -47,7 +48,7 @@ from ansible.plugins.lookup import LookupBase
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
-from ..plugin_utils import input_rules, inventory_check, schema, yaml_numbers
+from ..plugin_utils import deployment_check, input_rules, inventory_check, schema, yaml_numbers
 from ..plugin_utils.ansible_versions import decrypt, require_supported
 from .hosts import GROUP_VARIABLES
 
@@ -98,6 +99,11 @@ class LookupModule(LookupBase):
         if playbook == "validate":
             errors += selection_errors
             errors += inventory_check.find_errors(hosts_by_kind, {host: get_templar(host) for host in hosts})
+        if not errors:
+            views = {host: deployment_check.Host(get_templar(host), self._loader) for host in hosts}
+            errors += deployment_check.find_errors(
+                playbook, hosts_by_kind, views, variables.get("ansible_play_hosts_all", hosts)
+            )
         return list(dict.fromkeys(errors))
 
     def _select_hosts(self, playbook: str, variables: Mapping[str, Any]) -> tuple[dict[str, list[str]], list[str]]:
@@ -119,7 +125,8 @@ class LookupModule(LookupBase):
 
 def _is_of_play(name: str, variables: Mapping[str, Any], own: Mapping[str, Any]) -> bool:
     if name not in own:
-        return name not in ("vars", "hostvars")
+        # Ansible adds the current host's address, which is not that of the others.
+        return name not in ("vars", "hostvars", "ansible_host", "ansible_ssh_host")
     # Only plain values are compared: a comparison would decrypt a vaulted one.
     is_plain = name in schema.list_names() and all(isinstance(each[name], (str, int)) for each in (variables, own))
     return is_plain and variables[name] != own[name]

@@ -39,6 +39,7 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 
 from ..plugin_utils.ansible_versions import require_supported
+from ..plugin_utils.deployment_check import check_role
 from ..plugin_utils.variables import validation_errors
 
 
@@ -48,4 +49,7 @@ class LookupModule(LookupBase):
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
         """Return the error messages; an empty list if all values are valid."""
         require_supported()
-        return [message for role in terms for message in validation_errors(role, variables, self._templar)]
+        errors = [message for role in terms for message in validation_errors(role, variables, self._templar)]
+        return errors or [
+            message for role in terms for message in check_role(role, variables, self._templar, self._loader)
+        ]

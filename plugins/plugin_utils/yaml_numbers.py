@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import Iterable, Iterator
+from typing import Any, Iterable, Iterator, Mapping
 
 from ansible.module_utils.common.yaml import yaml_load
 
@@ -34,21 +34,32 @@ def list_files(sources: Iterable[str], playbooks: Iterable[str], owners: Iterabl
 
 
 def find_misread_numbers(files: Iterable[Path], given: Input) -> Iterator[Finding]:
-    """Yield a finding for each such line whose number is in effect. Numeric secrets have a warning of their own."""
-    scopes = [given.run, *given.inventory.values()]
+    """Yield a finding for each such line whose number is in effect. Secrets and windows have their own warning."""
+    scopes = [
+        {name: scope[name] for name in schema.list_names() if name in scope}
+        for scope in (given.run, *given.inventory.values())
+    ]
     for path in files:
         for number, line in enumerate(_read_lines(path), 1):
             for name, written in _MISREAD.findall(line.partition("#")[0]):
-                if name not in schema.list_names() or re.search("password|token|secret|key", name):
+                if re.search("password|token|secret|key|^(from|until)$", name):
                     continue
                 value = yaml_load(written)
-                if any(isinstance(scope.get(name), int) and scope[name] == value for scope in scopes):
+                if any(_holds(scope, name, value) for scope in scopes):
                     fix = "a duration with its unit, such as 4h or 4m," if ":" in written else "a number without the 0,"
                     yield Finding(
                         Severity.STOPS_VALIDATE,
                         f"{name} is written as {written} ({path}, line {number}), which YAML reads as {value}. Write"
                         f" {fix} and text in quotes.",
                     )
+
+
+def _holds(data: Any, name: str, value: int) -> bool:
+    """Return whether a key at any depth has this number, except in mappings that may hold secrets under any key."""
+    if isinstance(data, Mapping):
+        inner = [entry for key, entry in data.items() if key not in ("manager_tokens", "headers", "body")]
+        return (isinstance(data.get(name), int) and data[name] == value) or _holds(inner, name, value)
+    return isinstance(data, list) and any(_holds(entry, name, value) for entry in data)
 
 
 def _read_lines(path: Path) -> list[str]:

@@ -4,6 +4,7 @@
     name: lossless.mysql_ha.server
     tasks_from: certificate
   vars:
+    __server_certificate_use: manager
     server_certificate_directory: "{{ __manager_tls }}"
     server_certificate_group: "{{ __manager_user }}"
     server_python: "{{ manager_python }}"

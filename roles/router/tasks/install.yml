@@ -70,6 +70,7 @@
     name: lossless.mysql_ha.server
     tasks_from: certificate
   vars:
+    __server_certificate_use: router
     server_certificate_directory: "{{ __router_tls }}"
     # Router offers this key to clients that log in with caching_sha2_password and without TLS.
     server_certificate_rsa: true

@@ -1,5 +1,10 @@
 ---
 # Entry point: installs the CA certificate on a host that connects to the servers.
+- name: CA client | Check a custom CA certificate
+  ansible.builtin.import_tasks: tls_check.yml
+  vars:
+    __server_tls_checked: client
+
 - name: CA client | Read the CA certificate
   ansible.builtin.slurp:
     src: "{{ __server_ca_directory }}/ca.pem"
@@ -14,8 +19,8 @@
       - path: "{{ __server_tls_directory }}/ca.pem"
         content: >-
           {{ (__server_ca_known | default(__server_ca_read.content, true) | b64decode) if server_tls_ca_cert == ''
-             else server_tls_ca_cert if '-----BEGIN' in server_tls_ca_cert
-             else lookup('ansible.builtin.file', server_tls_ca_cert, rstrip=false) }}
+             else (server_tls_ca_cert if '-----BEGIN' in server_tls_ca_cert
+                   else lookup('ansible.builtin.file', server_tls_ca_cert, rstrip=false)) | regex_replace(__server_tls_key_pattern, '') }}
         owner: root
         group: root
         mode: "0644"

@@ -88,10 +88,7 @@
   vars:
     __server_forbidden_settings: "{{ lookup('lossless.mysql_ha.derived', 'protected_settings') }}"
 
-- name: Preflight | Check that a custom certificate comes with its key and CA
-  ansible.builtin.assert:
-    that: >-
-      (server_tls_cert == '' and server_tls_key == '' and server_tls_ca_cert == '')
-      or (server_tls_cert != '' and server_tls_key != '' and server_tls_ca_cert != '')
-    fail_msg: Set server_tls_ca_cert, server_tls_cert and server_tls_key together, or none of them.
-    quiet: true
+- name: Preflight | Check a custom certificate
+  ansible.builtin.import_tasks: tls_check.yml
+  vars:
+    __server_tls_checked: database

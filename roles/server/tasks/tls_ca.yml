@@ -10,7 +10,12 @@
     __server_keys: "{{ __server_blocks | select('match', '-----BEGIN (EC |RSA )?PRIVATE') | list }}"
     __server_certificates: "{{ __server_blocks | select('match', '-----BEGIN CERTIFICATE') | list }}"
   block:
-    - name: TLS | Check mysql_ha_ca
+    - name: TLS | Check that mysql_ha_ca can sign
+      ansible.builtin.import_tasks: tls_check.yml
+      vars:
+        __server_tls_checked: authority
+
+    - name: TLS | Check that mysql_ha_ca has one key
       ansible.builtin.assert:
         that: __server_keys | length == 1 and __server_certificates | length > 0
         fail_msg: mysql_ha_ca must hold the contents of both ca-key.pem, without a passphrase, and ca.pem. The CA was not restored.

@@ -155,6 +155,8 @@ __server_tls_subject: "CN={{ inventory_hostname | regex_replace('[/+=]', '_') | 
 __server_tls_directory_entry: {path: "{{ __server_tls_directory }}", state: directory, owner: root, group: root, mode: "0755"}
 __server_tls_key_entry:
   {path: "{{ __server_tls_directory }}/key.pem", owner: root, group: "{{ __server_tls_group }}", mode: "0640"}
+# Removed from the certificate files, which every user may read.
+__server_tls_key_pattern: '(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----\s*'
 __server_tls_paths: "{{ ['ca.pem', 'cert.pem', 'key.pem'] | map('regex_replace', '^', __server_tls_directory ~ '/') }}"
 # Holds the checksums of the files that mysqld has loaded. It is written last, so the next run completes an interrupted one.
 __server_tls_loaded: "{{ __server_tls_directory }}/in-use"

@@ -53,6 +53,7 @@
     name: lossless.mysql_ha.server
     tasks_from: certificate
   vars:
+    __server_certificate_use: witness
     server_certificate_directory: "{{ __witness_etc }}/tls"
     __server_tls_renews: true
     server_certificate_group: "{{ __witness_user }}"

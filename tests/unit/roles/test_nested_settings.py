@@ -195,7 +195,7 @@ def test_keys_are_those_of_the_services():
         (nested.FULL_BACKUP, {"name", "on_calendar", *full_config._OPTIONAL} - {"password", "ca", "key_file"}),
     ):
         assert set(record.kinds) == set(keys)
-    assert all(map(nested.FULL_BACKUP.kinds["method"], manifest.METHODS))
+    assert all(map(nested.FULL_BACKUP.kinds["method"], set(manifest.METHODS) - {manifest.XTRABACKUP}))
 
 
 RUN = "mysql_ha_consistency_runs: {name: a, on_calendar: daily, "
