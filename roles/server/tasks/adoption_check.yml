@@ -26,10 +26,11 @@
           'witnesses': query('lossless.mysql_ha.members', witnesses=true),
           'k': server_wait_for_replica_count,
           'acknowledgement': server_acknowledgement,
-          'survive': lookup('lossless.mysql_ha.value', 'replication_survive' if replication_survive is defined else 'mysql_ha_survive'),
+          'survive': lookup('lossless.mysql_ha.value',
+                            query('ansible.builtin.varnames', '^replication_survive$') | first | default('mysql_ha_survive')),
           'primary': lookup('lossless.mysql_ha.value', 'mysql_ha_first_primary'),
-          'expendable':
-            lookup('lossless.mysql_ha.value', 'replication_expendable' if replication_expendable is defined else 'mysql_ha_expendable'),
+          'expendable': lookup('lossless.mysql_ha.value',
+                               query('ansible.builtin.varnames', '^replication_expendable$') | first | default('mysql_ha_expendable')),
           'is_group': lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster'),
           'mode': lookup('lossless.mysql_ha.value', 'mysql_ha_group_mode'),
           'migrate': lookup('lossless.mysql_ha.value', 'mysql_ha_migrate')} | to_json }}
