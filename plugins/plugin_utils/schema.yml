@@ -818,7 +818,7 @@ variables:
       description: Drill reports, likewise.
 
 # Names with the shared prefix that the playbooks set themselves.
-results: [mysql_ha_cluster_name, mysql_ha_drill_report, mysql_ha_failover, mysql_ha_layout, mysql_ha_reports, mysql_ha_topology]
+results: [mysql_ha_cluster_name, mysql_ha_consistency, mysql_ha_drill_report, mysql_ha_failover, mysql_ha_layout, mysql_ha_reports, mysql_ha_topology]
 
 # Variables of playbooks that no role specifies.
 playbook_variables: [drill_scenario, drill_fault_command, drill_heal_command]
