@@ -78,7 +78,8 @@ def compare_rows(
     """Compare all rows, and return the result in one line.
 
     A table without a key is one checksum, which never matches while the table is being written to. Such a table is
-    compared again in snapshots, which block the primary's commits for a moment.
+    compared again in snapshots, which block the primary's commits for a moment. So is a large one, which the
+    first pass skips: it would scan it many times before giving up.
 
     :param internal: the GTIDs that only the replicas may have.
     :raises HaError: ``migration_differs``.
@@ -92,18 +93,23 @@ def compare_rows(
         now=time.time(),
         logins={migration.source.name: migration.login},
         not_errant=internal,
-        limits=comparison.Limits(statement=STALL, rows_without_key=sys.maxsize),
+        limits=comparison.Limits(statement=STALL),
     )
     report = comparison.run(request, log=on_progress)
     left = formatting.found(report)
     if (
         left
         and report["finished"]
-        and all((each.about, each.code) == (formatting.TABLE, "rows_restless") for each in left)
+        and all(each.about == formatting.TABLE and each.code in ("rows_restless", "no_key") for each in left)
     ):
         busy = tuple(sorted({each.name for each in left}))
         request = dataclasses.replace(
-            request, modes=(findings.SNAPSHOT,), include=busy, admin=migration.admin, keeps_applying=True
+            request,
+            modes=(findings.SNAPSHOT,),
+            include=busy,
+            admin=migration.admin,
+            keeps_applying=True,
+            limits=comparison.Limits(statement=STALL, rows_without_key=sys.maxsize),
         )
         report = comparison.run(request, log=on_progress)
     if not formatting.passed(report):
