@@ -35,6 +35,7 @@ from ansible.utils.display import Display
 from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
 from ..plugin_utils.ansible_versions import keep_text
+from ..plugin_utils.applications import authentication
 from ..plugin_utils.certificate_names import find_objection
 from ..plugin_utils.mysql_collection import find_mysql_collection
 from ..plugin_utils.protected_settings import is_protected
@@ -150,6 +151,10 @@ class LookupModule(LookupBase):
             elif duty not in ("stream", "backup", "router") or self._value(f"server_{duty}_password"):
                 accounts.append({"user": self._value(f"server_{duty}_user"), "duty": duty})
         return accounts
+
+    def user_logins(self) -> list[dict[str, str]]:
+        """The authentication options of each entry of mysql_ha_users."""
+        return [authentication(user, self._value("server_cluster")) for user in self._value("mysql_ha_users")]
 
     def restart_order(self) -> list[str]:
         """Replicas come before the primary. A primary that serves applications restarts only on request."""

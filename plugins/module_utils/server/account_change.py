@@ -182,7 +182,18 @@ def readiness(session: Session, local: Login, *, dry: bool, within: float) -> di
     facts = session.one(f"{_FACTS}, SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS user", within=within)
     primary = choose_route(super_read_only=bool(int(facts["super_read_only"])), follows=facts["channels"] > 0) == LOGGED
     blocked = primary and would_hang(session, local, dry=dry, within=within)
-    return {"primary": primary, "blocked": blocked, "user": facts["user"], "tls": _tls_requirements(session, within)}
+    plugins = session.query(
+        "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS"
+        " WHERE PLUGIN_TYPE = 'AUTHENTICATION' AND PLUGIN_STATUS = 'ACTIVE'",
+        within=within,
+    )
+    return {
+        "primary": primary,
+        "blocked": blocked,
+        "user": facts["user"],
+        "tls": _tls_requirements(session, within),
+        "plugins": [row["name"] for row in plugins],
+    }
 
 
 def _tls_requirements(session: Session, within: float) -> dict[str, dict[str, Optional[str]]]:

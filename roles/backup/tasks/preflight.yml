@@ -8,20 +8,6 @@
   vars:
     __backup_unclear: "{{ query('lossless.mysql_ha.unclear', 'backup') }}"
 
-- name: Preflight | Validate the full backup schedules
-  ansible.builtin.assert:
-    that:
-      - __backup_fulls | map(attribute='name', default='') | unique | length == __backup_fulls | length
-      - __backup_fulls | map(attribute='name', default='') | reject('match', '[a-z][a-z0-9_]*$') | length == 0
-      - __backup_fulls | rejectattr('on_calendar', 'defined') | length == 0
-      - __backup_fulls | map(attribute='method', default='clone') | difference(__backup_methods) | length == 0
-      - __backup_fulls | map('list') | flatten | difference(__backup_full_keys) | length == 0
-    fail_msg: >-
-      Invalid backup_fulls. Each entry needs a unique name (lowercase letters, digits and underscores, starting with a
-      letter) and on_calendar. Valid methods: {{ __backup_methods | join(', ') }}. Valid keys: {{ __backup_full_keys |
-      join(', ') }}. Nothing was changed.
-    quiet: true
-
 - name: Preflight | Validate the long-term retention
   ansible.builtin.assert:
     that: "[backup_keep_weekly, backup_keep_monthly, backup_keep_yearly] | map('int', -1) | min >= 0"
@@ -95,7 +81,7 @@
     argv: [systemd-analyze, calendar, "{{ __backup_item }}"]
   loop: >-
     {{ ([backup_retention_on_calendar] + [__backup_verification_calendar, backup_offsite_verification_on_calendar] | select | list
-        + (__backup_calendars.values() | list)) | unique }}
+        + ([backup_offsite_on_calendar] | select | list if backup_offsite_remote else []) + (__backup_calendars.values() | list)) | unique }}
   loop_control:
     loop_var: __backup_item
   changed_when: false

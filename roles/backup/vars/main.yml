@@ -8,20 +8,6 @@ __backup_copier: lossless-mysql-backup-offsite
 __backup_configuration: /etc/lossless-mysql-ha/backup
 __backup_library: /usr/lib/lossless-mysql-ha
 __backup_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.backup
-__backup_methods: [clone, mydumper, mysqldump]
-__backup_full_keys:
-  - name
-  - on_calendar
-  - method
-  - source
-  - program
-  - compress
-  - checksums
-  - threads
-  - workers
-  - data_bandwidth
-  - network_bandwidth
-  - tries
 
 # Parsed values: with -e and in an INI inventory, lists are strings.
 __backup_fulls: "{{ lookup('lossless.mysql_ha.value', 'backup_fulls') }}"

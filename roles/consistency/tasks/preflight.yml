@@ -7,19 +7,6 @@
 - name: Preflight | Load the variables of the operating system family
   ansible.builtin.include_vars: "{{ ansible_facts.os_family | basename | lower }}.yml"
 
-- name: Preflight | Check that every run has a unique name, modes and a schedule
-  ansible.builtin.assert:
-    that:
-      - __consistency_runs | map(attribute='name') | unique | length == __consistency_runs | length
-      - __consistency_runs | map(attribute='name') | reject('match', '[a-z][a-z0-9_]*$') | length == 0
-      - __consistency_runs | rejectattr('modes', 'defined') | length == 0
-      - __consistency_runs | rejectattr('on_calendar', 'defined') | length == 0
-    fail_msg: >-
-      Each run in consistency_runs needs a unique name (lowercase letters, digits and underscores, starting with a
-      letter), modes and on_calendar.
-    quiet: true
-  no_log: true
-
 - name: Preflight | Install the packages
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server

@@ -28,6 +28,19 @@
     fail_msg: No reachable server takes writes, so mysql_ha_databases and mysql_ha_users were not applied. Run site again.
     quiet: true
 
+# A replica without the plugin could not apply the account change.
+- name: Applications | Require the authentication plugins on every server
+  ansible.builtin.fail:
+    msg: >-
+      mysql_ha_users was not applied: {{ inventory_hostname }} does not report the plugin {{ __server_lacking | join(', ') }} as active.
+      Remove the key plugin, or enable it on every server (docs/users.md), and run site without tags.
+  when: __server_lacking | length > 0
+  any_errors_fatal: true
+  vars:
+    __server_lacking: >-
+      {{ __server_app_users | selectattr('state', 'eq', 'present') | selectattr('plugin', 'defined') | map(attribute='plugin') | list
+         | difference((__server_readiness.stdout | from_json).plugins | default(['caching_sha2_password'])) }}
+
 - name: Applications | Apply the lists
   ansible.builtin.include_tasks: applications_apply.yml
   when: (__server_readiness.stdout | from_json).primary

@@ -8,10 +8,10 @@
     name: "{{ __server_user.name }}"
     host: "{{ __server_user.host }}"
     state: "{{ __server_user.state }}"
-    # The option password needs mysql_native_password. Only a fixed salt lets the module compare this hash.
-    plugin: "{{ 'caching_sha2_password' if 'password' in __server_user else omit }}"
-    plugin_auth_string: "{{ __server_user.password | string if 'password' in __server_user else omit }}"
-    salt: "{{ ([server_cluster, __server_user.name, __server_user.host] | join(' ') | hash('sha256'))[:20] | string if 'password' in __server_user else omit }}"
+    plugin: "{{ __server_login.plugin | string if 'plugin' in __server_login else omit }}"
+    plugin_auth_string: "{{ __server_login.plugin_auth_string | string if 'plugin_auth_string' in __server_login else omit }}"
+    plugin_hash_string: "{{ __server_login.plugin_hash_string | string if 'plugin_hash_string' in __server_login else omit }}"
+    salt: "{{ __server_login.salt | string if 'salt' in __server_login else omit }}"
     update_password: "{{ __server_user.update_password | default('always') }}"
     priv: "{{ __server_user.priv | default(omit) }}"
     append_privs: "{{ __server_user.append_privs | default(true) }}"
@@ -23,6 +23,7 @@
     login_unix_socket: "{{ server_socket }}"
     config_file: ""
   vars:
+    __server_login: "{{ lookup('lossless.mysql_ha.derived', 'user_logins')[__server_position] }}"
     ansible_python_interpreter: "{{ server_python }}"
   # The module does not treat plugin_auth_string as a secret.
   no_log: true

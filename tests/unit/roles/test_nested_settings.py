@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import c
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils import applications, nested, service_settings
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.variables import value_of
 
-from .rendering import variable
+from .rendering import evaluated, tasks, variable
 
 DEFAULTS, USERS, FULLS = "manager_cluster_defaults", "mysql_ha_users", "backup_fulls"
 MEMBERS = [{"name": "db1", "host": "10.0.0.1", "zone": "b"}, {"name": "db2", "host": "10.0.0.2", "zone": "a"}]
@@ -227,3 +227,15 @@ def test_rule_of_a_service_is_traced_to_its_variable(role, typed, message):
 
     errors = list(getattr(service_settings, f"check_{role}")(value))
     assert [message in error and "canary" not in error for error in errors] == ([True] if message else []), errors
+
+
+def test_role_passes_the_plugin_and_requires_it_on_the_server():
+    users = [{"name": "a", "password": "b", "plugin": "mysql_native_password"}, {"name": "c", "password": "d"}]
+    (apply,) = (task for task in tasks("server", "applications_user").values() if "args" in task)
+    options = {key: text for key, text in apply["args"].items() if key.startswith(("plugin", "salt"))}
+    for position, user in enumerate(applications.users(users)):
+        found = evaluated("server", options, {USERS: users, "__server_position": position}, apply["vars"])
+        assert found == applications.authentication(user, "mysql")
+    guard = tasks("server", "applications")["Applications | Require the authentication plugins on every server"]
+    given = {USERS: users, "__server_readiness": {"stdout": '{"plugins": ["caching_sha2_password"]}'}}
+    assert evaluated("server", guard["vars"]["__server_lacking"], given) == ["mysql_native_password"]
