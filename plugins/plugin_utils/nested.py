@@ -105,7 +105,7 @@ CLUSTER = Record(
         **_keys("name user", _NAME),
         **_keys("password_file ca preferred_zone", line),
         "password": _SECRET,
-        "members": Entries(Record({**MEMBER.kinds, **_keys("never witness", values.yes_no)}, MEMBER.required)),
+        "members": Entries(Record({**MEMBER.kinds, **_keys("never witness", values.yes_no)}, ("name",))),
         "acknowledgement": choice("disk", "memory", "witness"),
         "lower_k": choice("never", "to_remaining"),
         "other_city": choice("automatic", "approve"),

@@ -19,6 +19,7 @@ from typing import Iterator, Optional
 
 try:
     from cryptography import x509
+    from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.asymmetric import rsa
 except ImportError:
     HAS_CRYPTOGRAPHY = False
@@ -55,7 +56,13 @@ def read_details(text: str) -> list[Details]:
     """Describe each certificate that cryptography can parse."""
     found = []
     for block in _CERTIFICATE.findall(text) if HAS_CRYPTOGRAPHY else ():
-        with contextlib.suppress(ValueError, x509.InvalidVersion, x509.DuplicateExtension):
+        with contextlib.suppress(
+            ValueError,
+            x509.InvalidVersion,
+            x509.DuplicateExtension,
+            x509.UnsupportedGeneralNameType,
+            UnsupportedAlgorithm,
+        ):
             one = x509.load_pem_x509_certificate(block.encode())
             extensions = {type(each.value): each.value for each in one.extensions}
             starts, ends = (
