@@ -209,7 +209,7 @@ def _find_invalid_values(given: Input, names: set[str]) -> Iterator[Finding]:
     for name in sorted(names & set(given.run) & set(VARIABLES)):
         if not any(_list_references(given.run[name])):
             try:
-                value_of(name, next(iter(given.readers.values())), optional=True)
+                value_of(name, given.readers[min(given.readers)], optional=True)
             except AnsibleError as error:
                 yield Finding(Severity.STOPS_ALL, str(error))
 

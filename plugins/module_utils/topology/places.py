@@ -37,8 +37,8 @@ Key = tuple[str, ...]
 
 
 def fold(name: str) -> str:
-    """Return the form in which names of places are compared."""
-    return name.strip().casefold()
+    """Return the form in which names of places are compared. A no-break space must not make a second city."""
+    return " ".join(name.split()).casefold()
 
 
 def key_of(level: str, server: Located) -> Key:

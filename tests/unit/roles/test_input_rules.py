@@ -6,6 +6,7 @@ from __future__ import annotations
 import pytest
 import yaml
 from ansible.parsing.splitter import parse_kv
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import places
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils import input_rules, schema, spelling, yaml_numbers
 
 from .rendering import CHECKOUT
@@ -138,3 +139,7 @@ def test_number_that_yaml_changes_gets_a_warning(tmp_path, written, count):
     files = yaml_numbers.list_files([str(tmp_path / "hosts.ini")], [], ["db1"])
     found = list(yaml_numbers.find_misread_numbers(files, build_input(**yaml.safe_load(text))))
     assert len(found) == count and all("db1.yml, line 2" in each.message for each in found)
+
+
+def test_kind_of_space_does_not_make_another_city():
+    assert places.fold("New\u00a0York") == places.fold("New  York") == places.fold("New York")
