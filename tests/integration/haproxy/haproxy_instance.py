@@ -180,6 +180,7 @@ class Instance:
             "__haproxy_version": ".".join(version.split(".")[:2]),
             **variables,
         }
+        environment.globals["lookup"] = lambda plugin, name: values[name]
         self.file.write_text(
             environment.from_string((ROLE / "templates" / "haproxy.cfg.j2").read_text()).render(values)
         )

@@ -88,7 +88,8 @@ def render(name: str, **changes: Any) -> str:
         __server_format_elsewhere=False,
         **{k: v for k, v in variables().items() if "{" not in str(v)},
     )
-    return environment().get_template(name).render(**dict(values, **changes))
+    values.update(changes)
+    return environment().get_template(name).render({"lookup": lambda plugin, wanted: values[wanted], **values})
 
 
 def options(**changes: Any) -> dict[str, str]:
@@ -347,7 +348,7 @@ def test_pre_start_check_parses_rendered_config(automatic_clone: bool) -> None:
         server_archive_directory="/var/lib/lossless-mysql-ha/archive",
         server_automatic_clone=automatic_clone,
         server_clone_user="lossless_clone",
-        lookup=lambda plugin, name: {"mysql_ha_clone_bandwidth": 50, "heartbeat_period": 0.2}[name],
+        lookup=lambda plugin, name: {"mysql_ha_clone_bandwidth": 50, "heartbeat_period": 0.2, **GATE}[name],
         **secrets,
         **GATE,
     )
