@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import datetime
+import gc
 import json
 import sys
 import types
@@ -24,11 +25,11 @@ from .rendering import CHECKOUT, NAME, PLAYBOOKS, Sink, trust_as_template
 ERROR, OMITTED = "error: ", "(omitted)"
 PLACES = (*sorted(path.name for path in (CHECKOUT / "roles").iterdir()), PLAYBOOKS)
 _LITERALS = ("1e5", "[1,2]", "0x1F", "1,2,3", "{'a':1}", "True", "1_000", "None", "8.40", "12345678")
-_MOMENT = datetime.datetime(2027, 1, 1, tzinfo=datetime.UTC)
-_WINDOW = {"from": _MOMENT, "until": _MOMENT + datetime.timedelta(hours=1)}
+_MOMENT = datetime.datetime.fromisoformat("2027-01-01T00:00:00+00:00")
+_WINDOW = {"reason": "1", "from": _MOMENT, "until": _MOMENT + datetime.timedelta(hours=1)}
 INVENTORY = {
     # Text that looks like a literal, zeros that are true as text, and dates.
-    **dict(zip(rendering.SECRETS, _LITERALS)),
+    **dict(zip(rendering.SECRETS, _LITERALS, strict=True)),
     "mysql_ha_cluster": "2027",
     "mysql_ha_secret": "123456789012345678901234",
     "mysql_ha_install_from": "mysql_repository",
@@ -79,11 +80,17 @@ def render(place: str, sink: Sink) -> Any:
 
 
 def main() -> None:
+    gc.set_threshold(200_000)
     found = {}
     for place in PLACES:
+        seen = set()
         for number, sink in enumerate(expressions(place)):
-            if "{{" in str(sink.expression) and "'ansible.builtin.password'" not in str(sink.expression):
-                found[f"{place} {number} {sink.where}"] = render(place, sink)
+            text = str(sink.expression)
+            key = (text, sink.where if sink.where.startswith("$") else "")
+            if "{{" in text and "'ansible.builtin.password'" not in text and key not in seen:
+                value = found[f"{place} {number} {sink.where}"] = render(place, sink)
+                if not str(value).startswith(ERROR):  # Another task may have the variables that are missing here.
+                    seen.add(key)
     json.dump({"version": __version__, "values": found}, sys.stdout, default=lambda date: date.isoformat())
 
 

@@ -40,7 +40,7 @@ def run(series, native, *arguments):
 
 @functools.cache
 def rendered(series="", native=False):
-    done = run(series, native, snapshot.__name__)
+    done = run(series, native, "tests.unit.roles.snapshot")
     assert done.returncode == 0, done.stderr
     found = json.loads(done.stdout)
     assert series == ansible_core.NEWEST or found["version"].startswith(series)
@@ -52,7 +52,9 @@ def is_alike(expected, found, depth):
     if isinstance(expected, dict) and isinstance(found, dict):
         return list(expected) == list(found) and is_alike([*expected.values()], [*found.values()], depth)
     if isinstance(expected, list) and isinstance(found, list):
-        return len(expected) == len(found) and all(is_alike(*pair, depth - 1) for pair in zip(expected, found))
+        return len(expected) == len(found) and all(
+            is_alike(*pair, depth - 1) for pair in zip(expected, found, strict=True)
+        )
     return repr(expected) == repr(found) or (depth >= 0 and type(expected) in (int, float) and str(expected) == found)
 
 
