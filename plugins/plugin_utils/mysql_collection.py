@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 from pathlib import Path
 
@@ -20,6 +21,10 @@ def find_mysql_collection() -> str:
 
 
 def _is_usable(name: str) -> bool:
+    try:
+        importlib.import_module(f"ansible_collections.{name}")
+    except ImportError:  # The loader would print a warning.
+        return False
     module = module_loader.find_plugin(f"{name}.mysql_user")
     if not module:
         return False

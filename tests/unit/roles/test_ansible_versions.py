@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import sys
+import types
 
 import jinja2
 import pytest
@@ -157,6 +158,7 @@ def test_oldest_release_is_the_same_everywhere():
 )
 def test_mysql_collection_is_found_by_either_name(installed, expected, tmp_path, monkeypatch):
     for name, version in installed.items():
+        monkeypatch.setitem(sys.modules, f"ansible_collections.{name}", types.ModuleType(name))
         (tmp_path / name).mkdir()
         (tmp_path / name / "MANIFEST.json").write_text(json.dumps({"collection_info": {"version": version}}))
     modules = {f"{name}.mysql_user": tmp_path / name / "plugins/modules/mysql_user.py" for name in installed}
