@@ -77,7 +77,7 @@
       ansible.builtin.import_tasks: tasks/witness.yml
 
 - name: Create the new server's replication account on the existing servers
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | difference(lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | reject('in', lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true

@@ -131,7 +131,7 @@
 - name: Create the new server's replication account on the existing servers
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'database')
-       | difference(query('lossless.mysql_ha.value', 'mysql_ha_new', 'mysql_ha_old') | flatten) }}
+       | reject('in', query('lossless.mysql_ha.value', 'mysql_ha_new', 'mysql_ha_old') | flatten) }}
   gather_facts: true
   become: true
   any_errors_fatal: true
@@ -202,7 +202,7 @@
       when: replace_group_config.state | default('') != 'absent'
 
 - name: Deploy the keepers with the new member list
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', topology='semi_sync') | difference(query('lossless.mysql_ha.value', 'mysql_ha_old')) }}"
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', topology='semi_sync') | reject('in', query('lossless.mysql_ha.value', 'mysql_ha_old')) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true

@@ -12,7 +12,7 @@
       login_user: >-
         {{ hostvars[seed_host].backup_full_user | default('') or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_user', host=seed_host) }}
       login_password: >-
-        {{ hostvars[seed_host].backup_full_password | default('')
+        {{ hostvars[seed_host].backup_full_password | default('', true) | string
            or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_password', host=seed_host) }}
       foretold: "{{ hostvars[seed_host].seed_donor.donor }}"
   block:

@@ -24,7 +24,7 @@
                                                    | map(attribute='__server_survey.stdout', default='{}'))),
           'members': query('lossless.mysql_ha.members', hosts=__server_host_names),
           'witnesses': query('lossless.mysql_ha.members', witnesses=true),
-          'k': server_wait_for_replica_count,
+          'k': server_wait_for_replica_count | int,
           'acknowledgement': server_acknowledgement,
           'survive': lookup('lossless.mysql_ha.value',
                             query('ansible.builtin.varnames', '^replication_survive$') | first | default('mysql_ha_survive')),

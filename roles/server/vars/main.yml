@@ -109,7 +109,7 @@ __server_mysqld_paths:
   - /usr/sbin/mysqld
   - /usr/libexec/mysqld
 
-__server_release: "{{ ansible_facts.distribution_major_version }}"
+__server_release: "{{ ansible_facts.distribution_major_version | string }}"
 __server_control_hosts: >-
   {{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_control_hosts')) }}
 # Each LTS series has its own repository; the innovation releases share one.
@@ -121,7 +121,7 @@ __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' 
 
 # The ports on which mysqld listens, and those that it connects to.
 __server_mysql_ports: >-
-  {{ [server_port, server_admin_port]
+  {{ [server_port | int, server_admin_port | int]
      + query('lossless.mysql_ha.members') | map(attribute='replication_port') | list
      + query('lossless.mysql_ha.members', witnesses=true) | map(attribute='port') | list
      + ([lookup('lossless.mysql_ha.value', 'mysql_ha_witness_port')] if server_acknowledgement == 'witness' else [])

@@ -221,7 +221,7 @@ def variables(place: str, given: Mapping[str, Any], own: Mapping[str, Any] | Non
         "groups": GROUPS,
         "ansible_play_hosts": GROUPS["mysql"],
         "ansible_play_hosts_all": GROUPS["mysql"],
-        "ansible_managed": "managed",
+        "ansible_managed": given.get("ansible_managed", "managed"),
         "ansible_check_mode": given.get("ansible_check_mode", False),
     }
 

@@ -27,7 +27,10 @@ PLACES = (*sorted(path.name for path in (CHECKOUT / "roles").iterdir()), PLAYBOO
 _LITERALS = ("1e5", "[1,2]", "0x1F", "1,2,3", "{'a':1}", "True", "1_000", "None", "8.40", "12345678")
 _MOMENT = datetime.datetime.fromisoformat("2027-01-01T00:00:00+00:00")
 _WINDOW = {"reason": "1", "from": _MOMENT, "until": _MOMENT + datetime.timedelta(hours=1)}
+_HOST = rendering.REGISTERED["__server_host"]
+_OUTPUTS = {"version": {"rc": 0, "stdout": "mysqld  Ver 8.4.2"}, "admin_address": {"stdout": "10.0.0.11 STREAM"}}
 INVENTORY = {
+    "ansible_managed": "Ansible managed",
     # Text that looks like a literal, zeros that are true as text, and dates.
     **dict(zip(rendering.SECRETS, _LITERALS, strict=True)),
     "mysql_ha_cluster": "2027",
@@ -38,6 +41,11 @@ INVENTORY = {
     "mysql_ha_backup_hosts": "control1",
     "mysql_ha_users": [{"name": "shop", "password": "[1,2]"}],
     "manager_cluster_defaults": {"maintenance": [_WINDOW]},
+    # Without these, some expressions have a value since 2.19, and fail before.
+    **dict.fromkeys(("server_tls_ca_cert", "server_tls_cert", "server_tls_key"), "-----BEGIN"),
+    "__server_host": {**_HOST, "commands": {**_HOST["commands"], **_OUTPUTS}},
+    "__backup_probe": {"stdout_lines": ["programs"]},
+    "restore_inspected": {"host": {"server_uuid": "", "has_files": False, "running": False, "version": "8.4.2"}},
 }
 
 
