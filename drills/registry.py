@@ -257,7 +257,7 @@ def _maintenance() -> Iterator[Drill]:
                 MAINTENANCE,
                 lambda o: unattended.run(_open(), o.cases, o.name),
                 events,
-                repackages=name == upgrades.NAME,
+                packaged=name == upgrades.NAME,
             )
     for name, drill in operations.DRILLS.items():
         needs, layout = (NOTHING, RELEASED_COMPANION) if name == update.NAME else (MANAGER, MAIN)
@@ -286,9 +286,25 @@ def _maintenance() -> Iterator[Drill]:
 def _innodb_cluster() -> Iterator[Drill]:
     for name, (description, cases) in group.DRILLS.items():
         defects, needs = group.MUTANTS.get(name, ()), CLUSTER if name == group.MIGRATION else HOSTS
-        yield Drill(name, description, GROUP, lambda o: group.run(o.name, o.cases, o.mutant), cases, defects, needs)
+        yield Drill(
+            name,
+            description,
+            GROUP,
+            lambda o: group.run(o.name, o.cases, o.mutant),
+            cases,
+            defects,
+            needs,
+            packaged=True,
+        )
     yield Drill(
-        month.NAME, month.DESCRIPTION, GROUP, lambda o: month.run(o.cases, o.mutant), month.EVENTS, month.MUTANTS, HOSTS
+        month.NAME,
+        month.DESCRIPTION,
+        GROUP,
+        lambda o: month.run(o.cases, o.mutant),
+        month.EVENTS,
+        month.MUTANTS,
+        HOSTS,
+        packaged=True,
     )
 
 

@@ -21,7 +21,6 @@ DEDICATED_HOSTS = ("witness1", "proxy1", "backup1")
 """The companion ``production`` has these instead of an application host."""
 SERIES_DIRECTORIES = {series: CHECKOUT / "build" / f"mysql-{series}" for series in ("8.0", "8.4")}
 """The MySQL series that the lab installs by itself."""
-ROUTER_DIRECTORY = CHECKOUT / "build" / f"mysql-router-{reference.SERIES}"
 PRODUCTION_COMPANION = "production"
 _PRODUCTION_DEFAULTS = {**reference.VARIABLES, "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
 DISTANCE_COMPANION = "distance"

@@ -6,15 +6,13 @@ from collections.abc import Callable
 
 from docker.models.containers import Container
 
-from lab.config import ROUTER_DIRECTORY, Config
+from lab.config import Config
 from lab.progress import log_progress
 
 CURRENT, NEXT = "/opt/mysql", "/opt/mysql-next"
 """Mount points in a container of the installation and of the release to upgrade to."""
 MYDUMPER = "/opt/mydumper"
 """Mount point of a mydumper that is used beside the distribution's."""
-ROUTER = "/opt/mysql-router"
-"""Mount point of MySQL Router, for a suite that has no package of it."""
 WRITABLE = "-links"
 """Appended to a mount point: a writable directory with links to its files."""
 HOME = "/usr/local/mysql"
@@ -62,7 +60,6 @@ fi
 ln -s {HOME}/bin/mysqld /usr/sbin/mysqld
 for program in {HOME}/bin/mysql* {HOME}/bin/my_print_defaults; do ln -sf "$program" /usr/local/bin/; done
 rm -f /usr/local/bin/mysqld
-[ ! -e {ROUTER} ] || ln -s {ROUTER}/bin/mysqlrouter /usr/bin/
 # The compiled-in defaults of the distribution's package.
 cat > /etc/mysql/mysql.conf.d/10-installation.cnf <<END
 [client]
@@ -80,8 +77,7 @@ END
 
 def binds(config: Config) -> list[str]:
     """Return the bind mounts that expose the installations to a container."""
-    router = ROUTER_DIRECTORY if config.has_drill_tools else None
-    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT), (config.mydumper, MYDUMPER), (router, ROUTER))
+    places = ((config.mysqld, CURRENT), (config.next_mysqld, NEXT), (config.mydumper, MYDUMPER))
     return [f"{directory}:{place}:ro" for directory, place in places if directory]
 
 

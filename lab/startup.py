@@ -8,7 +8,7 @@ from pathlib import Path
 from docker import DockerClient
 
 from lab import collection_tree, conda_forge, distance, engine, faults, hosts, installation, inventory, reference
-from lab.config import ROUTER_DIRECTORY, Config
+from lab.config import Config
 from lab.distance import links
 from lab.errors import LabError
 from lab.progress import log_progress
@@ -21,8 +21,6 @@ def up(conf: Config) -> None:
         client = engine.ensure()
         collection_tree.ensure()
         conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
-        if conf.has_drill_tools:
-            conda_forge.ensure(ROUTER_DIRECTORY.name, f"mysql-router {reference.SERIES}.*")
         _settle_platform(client, conf)
         hosts.up(client, conf, lambda where, names: inventory.write(conf, where, names))
     wanted = conf.distance or distance.current(conf)

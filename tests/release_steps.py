@@ -85,18 +85,20 @@ def _drills() -> Iterator[Step]:
             yield Step(registry.FAILOVER, ("managed", "drills", f"SCENARIO={each.name}"))
     for name, drill in registry.DRILLS.items():
         if name not in (registry.MATRIX, *registry.PLAYBOOK_SCENARIOS):
-            for case in ((), *((f"CASE={each}",) for each in drill.extra_cases)):
+            for cases in ((), *((each,) for each in drill.extra_cases)):
+                case = [f"CASE={each}" for each in cases]
                 step = Step(drill.feature, ("drill", f"SCENARIO={name}", *case), f"{drill.feature} {drill.layout}")
                 if name in _UPGRADING:
                     step = step._replace(variables=("LAB_SUITE=bookworm", *_UPGRADE))
-                yield step.on(SID_97) if drill.repackages else step
+                yield step.on(SID_97) if drill.needs_distribution(cases) else step
 
 
 def _platform(path: str) -> str:
     """Scratch servers take their tools from sid's image. Tests without a server are counted with ``make test``."""
     if path.startswith("tests/integration/") and not path.endswith(_ONLY_97):
         return SID_84
-    return BOOKWORM if path.startswith("tests/system/") else SID_97
+    needs_router = "innodb_cluster" in (CHECKOUT / path).read_text()
+    return BOOKWORM if path.startswith("tests/system/") and not needs_router else SID_97
 
 
 def _long_tests() -> Iterator[Step]:
@@ -109,7 +111,7 @@ def _long_tests() -> Iterator[Step]:
                 ).on(SID_97)
         elif path == _TOPOLOGIES:
             for name in re.findall(r"(?m)^(?:class|def) ([Tt]est\w+)", file.read_text()):
-                yield Step(_feature(name.lower()), ("test-long", f"TESTS={path}::{name}"), path)
+                yield Step(_feature(name.lower()), ("test-long", f"TESTS={path}::{name}"), path).on(_platform(path))
         elif "pytest.mark.long" in file.read_text() and file.name != _ONLY_DRILLS:
             arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
             group = path if file.parent.name == "system" else ""
@@ -123,7 +125,8 @@ def _deployment() -> Iterator[Step]:
     yield Step("`make test`", ("test",), "test").on(SID_97)
     yield Step("`make test`", ("test-fresh",), "test-fresh").on(SID_97)
     for name in sorted({each.parent.name for each in CHECKOUT.glob("molecule/*/molecule.yml")} - {"default"}):
-        yield Step(_feature(name), ("molecule", f"SCENARIO={name}"), "molecule")
+        step = Step(_feature(name), ("molecule", f"SCENARIO={name}"), "molecule")
+        yield step.on(SID_97) if step.feature == registry.GROUP else step
     for seed in COVERING_SEEDS:
         yield Step("Existing MySQL settings", ("system", "demo")).on(BOOKWORM, f"LAB_SEED={seed}")
 
@@ -133,7 +136,7 @@ def _ansible_versions() -> Iterator[Step]:
     for core in (f"ANSIBLE_CORE={each}" for each in (OLDEST, NEWEST)):
         yield Step(feature, ("test-long", "TESTS=tests/gates/test_ansible.py")).on(SID_97, core)
         jobs = Step(feature, ("test-long", "TESTS=tests/system/test_awx_jobs.py"))
-        yield jobs.on(BOOKWORM, *_LABS["test_awx_jobs.py"], core)
+        yield jobs.on(SID_97, *_LABS["test_awx_jobs.py"], core)
         yield Step(feature, ("drill", "SCENARIO=journey"), variables=(core,))
 
 

@@ -50,7 +50,7 @@ class Drill:
     :param options: the further fields of ``Options`` that it uses, with their defaults.
     :param extra_cases: the cases that run only if they are named.
     :param haproxy: its semi-sync cluster needs HAProxy.
-    :param repackages: it needs the distribution's MySQL packages.
+    :param packaged: it needs the distribution's packages of MySQL or of Router.
     """
 
     name: str
@@ -64,7 +64,10 @@ class Drill:
     options: Mapping[str, Any] = field(default_factory=dict)
     extra_cases: Sequence[str] = ()
     haproxy: bool = False
-    repackages: bool = False
+    packaged: bool = False
+
+    def needs_distribution(self, cases: Sequence[str]) -> bool:
+        return self.packaged or GROUP_CASE in cases
 
     def prerequisite(self, cases: Sequence[str]) -> str:
         return HOSTS if GROUP_CASE in cases[:1] and self.needs != NOTHING else self.needs
@@ -74,7 +77,7 @@ class Drill:
         chosen = {**_DEFAULTS.get(self.layout, {}), **{name: value for name, value in given.items() if value}}
         if self.haproxy and GROUP_CASE not in cases:
             chosen.setdefault("LAB_HAPROXY", "yes")
-        if self.repackages:
+        if self.needs_distribution(cases):
             chosen["LAB_PLATFORM"] = reference.DISTRIBUTION
         is_named_and_routed = "LAB_NAME" in chosen and chosen.get("LAB_ROUTED", "").lower() == "yes"
         if self.layout in layouts.LAYOUTS:

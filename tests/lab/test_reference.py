@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from drills.registry import GROUP
 from lab import config
 from tests.release_steps import BOOKWORM, steps
 
@@ -41,5 +42,6 @@ def test_target_and_existing_lab_select_the_platform(tmp_path, goals, given, exi
 
 
 def test_release_check_runs_the_drills_on_the_reference():
-    elsewhere = [step.arguments for step in steps() if "drill" in step.arguments and step.platform != BOOKWORM]
-    assert elsewhere == [("drill", "SCENARIO=upgrade")]
+    elsewhere = [step for step in steps() if "drill" in step.arguments and step.platform != BOOKWORM]
+    without_router = [step for step in elsewhere if step.feature != GROUP and "CASE=innodb_cluster" not in step.name]
+    assert [step.arguments for step in without_router] == [("drill", "SCENARIO=upgrade")]

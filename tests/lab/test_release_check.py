@@ -19,7 +19,7 @@ def test_its_labs_together_have_every_value_of_every_setting():
     assert covered == {(name, value) for name, values in SETTINGS.items() for value in values}
 
 
-STEPS = [Step("Failover", (name,)) for name in ("good", "bad", "interrupted")]
+STEPS = [Step("Failover", (name,), variables=()) for name in ("good", "bad", "interrupted")]
 
 
 @pytest.fixture

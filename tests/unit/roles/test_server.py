@@ -48,6 +48,7 @@ VALUES: dict[str, Any] = {
     "server_stop_timeout": 600,
     "__server_tls_directory": "/etc/lossless-mysql-ha/tls",
     "__server_has_keyring": False,
+    "__server_log_directories": [],
     "__server_verifies_binlog": False,
     "__server_sets_io_capacity": True,
     "__server_sets_binlog_size": True,
