@@ -9,7 +9,6 @@ Before 2.19, the result of a template is parsed as a Python literal, a value enc
 from __future__ import annotations
 
 import datetime
-import importlib
 import re
 from typing import Any, Callable, Mapping
 
@@ -73,10 +72,11 @@ def keep_text(value: Any) -> Any:
     """
     if not PARSES_RESULTS:
         return value
-    text = importlib.import_module("ansible.utils.unsafe_proxy").NativeJinjaUnsafeText
+    # Later releases deprecate this module.
+    from ansible.utils.unsafe_proxy import NativeJinjaUnsafeText
 
     def mark(each: Any) -> Any:
         each = each.isoformat() if isinstance(each, datetime.date) else each
-        return text(each) if isinstance(each, str) else each
+        return NativeJinjaUnsafeText(each) if isinstance(each, str) else each
 
     return _map_scalars(mark, value)

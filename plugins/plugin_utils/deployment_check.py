@@ -60,7 +60,7 @@ class Host:
     def check_settings(self, check: str) -> list[str]:
         """Return the errors in a service's settings. With only defaults, its slow import is not needed."""
         role = "consistency" if check == "assertions" else check
-        prefixes = (f"{role}_", f"mysql_ha_{role}_", "mysql_ha_consistency_")
+        prefixes = (f"{role}_", *(f"mysql_ha_{each}_" for each in (role, "consistency")))
         if not any(name.startswith(prefixes) for name in self._variables):
             return []
         from . import service_settings
@@ -91,7 +91,7 @@ class Host:
 
     def read_set(self, use: str) -> HostSet:
         wanted = (CA,) if use == CLIENT else (CA, CERT, KEY)
-        sources = {part: self.read_source(f"server_tls_{part}", f"mysql_ha_tls_{part}") for part in wanted}
+        sources = {part: self.read_source(f"server_tls_{part}", own_certificates.VARIABLE_OF[part]) for part in wanted}
         parts = {part: source for part, source in sources.items() if source}
         if not parts:
             return HostSet(self.name, use, {})

@@ -4,11 +4,11 @@
 
 from __future__ import annotations
 
-import importlib
 import json
 from pathlib import Path
 
 from ansible.plugins.loader import module_loader
+from ansible.utils.collection_loader import AnsibleCollectionConfig
 
 # The new name comes first, because the last releases of the old one print deprecation warnings.
 _NAMES = ("ansible.mysql", "community.mysql")
@@ -21,10 +21,9 @@ def find_mysql_collection() -> str:
 
 
 def _is_usable(name: str) -> bool:
-    try:
-        importlib.import_module(f"ansible_collections.{name}")
-    except ImportError:  # The loader would print a warning.
-        return False
+    roots = AnsibleCollectionConfig.collection_paths
+    if not any(Path(root, "ansible_collections", *name.split(".")).is_dir() for root in roots):
+        return False  # The loader would print a warning.
     module = module_loader.find_plugin(f"{name}.mysql_user")
     if not module:
         return False

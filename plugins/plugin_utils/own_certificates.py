@@ -20,6 +20,8 @@ DATABASE, WITNESS, DONOR, MANAGER, ROUTER, CLIENT = "database", "witness", "dono
 USES = (DATABASE, WITNESS, DONOR, MANAGER, ROUTER, CLIENT)
 """What a host uses its set for. A client has only the CA certificate."""
 
+VARIABLE_OF = {CA: "mysql_ha_tls_ca_cert", CERT: "mysql_ha_tls_cert", KEY: "mysql_ha_tls_key"}
+
 _WARN_BEFORE = datetime.timedelta(days=21)
 
 
@@ -71,7 +73,7 @@ class HostSet:
 def check(own: HostSet, servers: Sequence[HostSet] = ()) -> list[Finding]:
     """Check one host's set, and that its CA certificate verifies the servers to which it connects."""
     presents = CERT in own.parts or (own.use == DATABASE and bool(own.parts))
-    missing = [f"mysql_ha_tls_{part}" for part in (CA, CERT, KEY) if part not in own.parts]
+    missing = [VARIABLE_OF[part] for part in (CA, CERT, KEY) if part not in own.parts]
     if presents and missing:
         advice = "Set the CA certificate, the certificate and the key together, or none of them."
         return [Finding(f"{own.host} has no {' and no '.join(missing)}. {advice}")]

@@ -158,9 +158,10 @@ def test_oldest_release_is_the_same_everywhere():
 )
 def test_mysql_collection_is_found_by_either_name(installed, expected, tmp_path, monkeypatch):
     for name, version in installed.items():
-        monkeypatch.setitem(sys.modules, f"ansible_collections.{name}", types.ModuleType(name))
+        tmp_path.joinpath("ansible_collections", *name.split(".")).mkdir(parents=True)
         (tmp_path / name).mkdir()
         (tmp_path / name / "MANIFEST.json").write_text(json.dumps({"collection_info": {"version": version}}))
     modules = {f"{name}.mysql_user": tmp_path / name / "plugins/modules/mysql_user.py" for name in installed}
+    monkeypatch.setattr(mysql_collection, "AnsibleCollectionConfig", types.SimpleNamespace(collection_paths=[tmp_path]))
     monkeypatch.setattr(mysql_collection.module_loader, "find_plugin", modules.get)
     assert mysql_collection.find_mysql_collection() == expected
