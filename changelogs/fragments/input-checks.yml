@@ -9,6 +9,6 @@ minor_changes:
   - playbooks - unknown variables, misspelt groups, one-run permissions in the inventory and numbers such as ``4:00`` get a warning.
   - >-
     variables - durations and sizes take units (``2s``, ``7d``, ``10G``), and the write and health ports take ``off``. Bare numbers
-    keep their meaning. In the roles' argument specifications, these options now have the type ``raw``.
+    keep their meaning. A role's variable takes a unit in the inventory only.
 bugfixes:
   - server - a ``server_memory_fraction`` of 60 asked for 60 times the memory. It is refused; write ``0.6`` or ``60%``.

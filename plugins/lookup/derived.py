@@ -22,23 +22,27 @@ RETURN = r"""
 _raw: {description: The value., type: list, elements: raw}
 """
 
+import contextlib
 import dataclasses
 import functools
 import re
 from typing import Any
 
-from ansible.errors import AnsibleLookupError
+from ansible.errors import AnsibleError, AnsibleLookupError
 from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
 from ansible.utils.display import Display
+from jinja2 import UndefinedError
 
 from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
+from ..plugin_utils import schema
 from ..plugin_utils.ansible_versions import keep_text
 from ..plugin_utils.applications import authentication
 from ..plugin_utils.certificate_names import find_objection
 from ..plugin_utils.mysql_collection import find_mysql_collection
 from ..plugin_utils.protected_settings import is_protected
+from ..plugin_utils.values import has_unit
 from ..plugin_utils.variables import host_value, task_value
 
 _WILDCARDS = ("0.0.0.0", "::")
@@ -79,7 +83,8 @@ class LookupModule(LookupBase):
         return float(self._value(name) if name in self._variables else self.detection()["heartbeat"])
 
     def buffer_pool_size(self) -> str:
-        memory = int(self._variables["ansible_facts"]["memtotal_mb"])
+        """Ansible validates this default before the role has gathered the facts."""
+        memory = int(self._variables.get("ansible_facts", {}).get("memtotal_mb", 0))
         return f"{max(int(memory * self._value('server_memory_fraction')), 128)}M"
 
     def renewal_policy(self) -> dict[str, Any]:
@@ -118,13 +123,16 @@ class LookupModule(LookupBase):
     def mysql_collection(self) -> str:
         return find_mysql_collection()
 
-    def appstream_python(self) -> str:
-        """Red Hat has retired python3.11. It stays where 3.12 is not offered, and where Ansible itself runs on it."""
-        facts = self._variables.get("ansible_facts", {})
-        release = tuple(map(int, re.findall("[0-9]+", str(facts.get("distribution_version", "")))))
-        # CentOS Stream has no minor version.
-        is_too_old = (8, 0) <= release < (8, 10) or (9, 0) <= release < (9, 4)
-        return "python3.11" if is_too_old or facts.get("python_version", "").startswith("3.11.") else "python3.12"
+    def plain_numbers(self) -> list[dict[str, Any]]:
+        """The role variables that the inventory gives with a unit, converted. Their roles report invalid ones."""
+        found = []
+        for host in self._variables["ansible_play_hosts_all"]:
+            for name in sorted(schema.ROLE_NUMBERS.intersection(self._hostvars.raw_get(host))):
+                with contextlib.suppress(AnsibleError, UndefinedError):
+                    value = self._value(name, host)
+                    if has_unit(self._hostvars[host][name]):
+                        found.append({"host": host, "name": name, "value": value})
+        return found
 
     def protected_settings(self) -> list[str]:
         return [name for name in self._value("server_settings") if is_protected(str(name))]

@@ -13,7 +13,7 @@ from ansible.errors import AnsibleError
 from ansible.parsing.splitter import split_args
 
 from . import schema, spelling
-from .values import not_set
+from .values import has_unit, not_set
 from .variables import VARIABLES, Read, value_of
 
 IGNORE = "mysql_ha_ignore_variables"
@@ -90,6 +90,7 @@ def find_all(playbook: str, given: Input) -> list[Finding]:
     split = [finding for argument in given.arguments for finding in _find_split_values(argument)]
     return [
         *(split or _find_invalid_values(given, {*typed, *entry.get("survey", ())})),
+        *_find_unconvertible_units(given),
         *_find_unknown_names(given, ignored),
         *_find_missed_targets(given, entry, typed, ignored),
         *_find_empty_targets(given, entry, entry.get("targets", ())),
@@ -212,6 +213,22 @@ def _find_invalid_values(given: Input, names: set[str]) -> Iterator[Finding]:
                 value_of(name, given.readers[min(given.readers)], optional=True)
             except AnsibleError as error:
                 yield Finding(Severity.STOPS_ALL, str(error))
+
+
+def _find_unconvertible_units(given: Input) -> Iterator[Finding]:
+    """The playbooks convert a role variable's unit by setting a fact, which an extra variable overrides."""
+    for name in sorted(schema.ROLE_NUMBERS.intersection(given.run)):
+        read = given.readers[min(given.readers)]
+        try:
+            number = value_of(name, read)
+        except AnsibleError:
+            continue  # Its role reports that.
+        if has_unit(read(name)):
+            yield Finding(
+                Severity.STOPS_ALL,
+                f"{given.locate(name)} is {read(name)!r}, but Ansible requires a plain number there. Write"
+                f" {name}={number}, or set it in the inventory.",
+            )
 
 
 def _find_misspelt_groups(given: Input, ignored: set[str]) -> Iterator[Finding]:

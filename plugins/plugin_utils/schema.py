@@ -21,6 +21,8 @@ SHARED: Mapping[str, Entry] = {name: entry for table in TABLES.values() for name
 RESULTS: list[str] = _SCHEMA["results"]
 PLAYBOOK_VARIABLES: list[str] = _SCHEMA["playbook_variables"]
 ROLE_TYPES: Mapping[str, Entry] = _SCHEMA["role_variables"]
+ROLE_NUMBERS = frozenset(name for name, entry in ROLE_TYPES.items() if entry["type"] != "mysql_size")
+"""Those that Ansible validates as plain numbers before their role runs."""
 PLAYBOOKS: Mapping[str, Entry] = _SCHEMA["playbooks"]
 
 

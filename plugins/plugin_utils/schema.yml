@@ -623,6 +623,12 @@ variables:
       type: yes_no
       default: true
       description: Hold the server's [packages](upgrade.md#package-holds), so that no unattended upgrade restarts mysqld.
+    mysql_ha_rhel_python:
+      type: text
+      default: python3.11
+      description: >-
+        The services' Python on RHEL 8 and 9. Red Hat has retired 3.11, so set `python3.12` from 8.10 and 9.4 on. After
+        a change, run `site`, `backup` and `consistency_service` first.
     mysql_ha_upgrade_tasks:
       type: absolute_path
       description: Task file with which `upgrade` installs a release that no repository has.

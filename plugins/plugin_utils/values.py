@@ -31,6 +31,15 @@ class InvalidValue(ValueError):
     """An invalid value. The message describes the expected value."""
 
 
+def has_unit(value: Any) -> bool:
+    """Return whether a valid quantity is more than a number, so that Ansible's types int and float refuse it."""
+    try:
+        float(value)
+    except ValueError:
+        return True
+    return False
+
+
 def not_set(value: Any) -> bool:
     """Return whether the value is empty: ``name=``, or ``name:`` in YAML."""
     return value is None or (isinstance(value, str) and not value.strip())

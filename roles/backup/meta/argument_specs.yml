@@ -82,13 +82,11 @@ argument_specs:
       backup_promise_days:
         description:
           - The point-in-time recovery (PITR) window, in days. Every second in it must be restorable.
-          - It may have a unit, as in V(7d).
-        type: raw
+        type: float
       backup_keep_days:
         description:
           - The retention period, in days. Everything needed to restore to a point in it is kept.
-          - It may have a unit, as in V(7d).
-        type: raw
+        type: float
       backup_keep_fulls:
         description:
           - The minimum number of recent full backups to keep.
@@ -187,14 +185,12 @@ argument_specs:
         description:
           - The bandwidth limit for off-site copies, in MiB/s. V(0) for no limit. It applies to the binlog and to the
             full backups separately.
-          - It may have a unit, as in V(50MiB/s).
-        type: raw
+        type: int
       backup_offsite_rpo:
         description:
           - The limit of the off-site RPO in seconds, at least 10. The binlog, including its open file, is uploaded five
             times within it, and an alert fires when it is exceeded. V(0) copies only closed files, on the schedule.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       backup_offsite_verification_on_calendar:
         description:
           - When the newest backup is downloaded, restored from the off-site copy alone and compared with the live

@@ -1,6 +1,6 @@
 ---
 # Python 3.6 (RHEL 8) and PyMySQL 0.10 (RHEL 9) are too old.
-__backup_appstream: "{{ lookup('lossless.mysql_ha.derived', 'appstream_python') }}"
+__backup_appstream: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_rhel_python') }}"
 __backup_modern: "{{ ansible_facts.distribution_major_version is version('10', '>=') }}"
 __backup_python: "{{ '/usr/bin/python3' if __backup_modern else '/usr/bin/' ~ __backup_appstream }}"
 __backup_packages: "{{ __backup_packages_own if __backup_modern else __backup_packages_beside }}"

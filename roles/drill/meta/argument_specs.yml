@@ -69,8 +69,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -78,8 +78,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
@@ -174,8 +174,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -183,8 +183,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
@@ -265,8 +265,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -274,8 +274,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
@@ -355,8 +355,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -364,8 +364,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
@@ -437,8 +437,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -446,8 +446,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
@@ -528,8 +528,8 @@ argument_specs:
             type: float
             description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
-        type: raw
-        description: Seconds between DDL statements; 0 for none. It may have a unit, as in V(2s).
+        type: float
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -537,8 +537,8 @@ argument_specs:
         type: int
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
-        type: raw
-        description: The timeout for each wait for acknowledgements, in seconds. It may have a unit, as in V(2m).
+        type: int
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str

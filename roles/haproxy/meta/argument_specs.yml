@@ -57,8 +57,7 @@ argument_specs:
           - Seconds between health checks of the primary. Also the connect timeout of a check, so it must be well above the
             round-trip time to the database hosts.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       haproxy_check_failures:
         description:
           - Failed checks in a row after which the primary is marked down and its connections are closed.
@@ -67,14 +66,12 @@ argument_specs:
       haproxy_max_replica_lag:
         description:
           - Seconds of replication lag above which a replica gets no new connections.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       haproxy_dead_peer_timeout:
         description:
           - Seconds after which a connection to a database host that no longer responds is closed, where no health check
             closes it sooner.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       haproxy_packages:
         description:
           - The packages of HAProxy and Python. With an empty list nothing is installed, and the user C(haproxy) must exist.
@@ -91,8 +88,7 @@ argument_specs:
       haproxy_verify_timeout:
         description:
           - Seconds to wait for both endpoints to work.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
   check:
     short_description: Only check that the instance can be deployed
     description:

@@ -8,7 +8,7 @@ __haproxy_control: /usr/local/bin/mysql-ha-haproxy
 # The Python 3.6 of RHEL 8 is too old. Facts may be missing while the arguments are validated.
 __haproxy_is_rhel8: >-
   {{ ansible_facts.os_family | default('') == 'RedHat' and ansible_facts.distribution_major_version is version('9', '<') }}
-__haproxy_python: "{{ '/usr/bin/' ~ lookup('lossless.mysql_ha.derived', 'appstream_python') if __haproxy_is_rhel8 else '/usr/bin/python3' }}"
+__haproxy_python: "{{ '/usr/bin/' ~ lookup('lossless.mysql_ha.value', 'mysql_ha_rhel_python') if __haproxy_is_rhel8 else '/usr/bin/python3' }}"
 __haproxy_packages: [haproxy, "{{ __haproxy_python | basename }}"]
 
 # The cluster's name in a form that suits a unit and a socket path. The hash keeps shortened names distinct.

@@ -25,13 +25,11 @@ argument_specs:
         description:
           - Seconds of replication lag above which Router stops using a secondary, and closes its connections to it.
             V(0) sets no limit.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       innodb_cluster_cooldown:
         description:
           - Seconds after the group service has moved a stalled primary in which it does not move the next one.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       innodb_cluster_keep_address:
         description:
           - Whether the VIPs stay on the current primary, for applications without a Router. They do not move after an

@@ -60,8 +60,7 @@ argument_specs:
         description:
           - Seconds between polls of each member.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       manager_dry_run:
         description:
           - Whether the manager only reports what it would do.
@@ -122,8 +121,7 @@ argument_specs:
         description:
           - Seconds to wait for the manager's first poll after a start, and for a running failover to end before a
             restart.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
   backup_host:
     short_description: Tell a host's manager where the backup catalogue is
     description:

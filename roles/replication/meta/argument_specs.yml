@@ -84,8 +84,7 @@ argument_specs:
       replication_connect_timeout:
         description:
           - The connect timeout, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_primary:
         description:
           - The first primary, when all servers are new. It never moves an existing primary.
@@ -154,38 +153,31 @@ argument_specs:
         description:
           - Seconds between the replication heartbeats.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_connect_retry:
         description:
           - Seconds between a replica's attempts to reconnect to its source.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       replication_statement_timeout:
         description:
           - The timeout for one statement, or for reading one server's state, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_receiver_timeout:
         description:
           - The timeout for a replica to connect to its source, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_stall_timeout:
         description:
           - Seconds without progress after which a replica that is catching up counts as stalled.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_clone_timeout:
         description:
           - The seconds for which a clone may make no progress.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_restart_timeout:
         description:
           - The timeout for a cloned server to restart, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
   preflight:
     short_description: Show the planned changes and anything that prevents them
     description:
@@ -268,8 +260,7 @@ argument_specs:
       replication_connect_timeout:
         description:
           - The connect timeout, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_primary:
         description:
           - The first primary, when all servers are new. It never moves an existing primary.
@@ -338,35 +329,28 @@ argument_specs:
         description:
           - Seconds between the replication heartbeats.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_connect_retry:
         description:
           - Seconds between a replica's attempts to reconnect to its source.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       replication_statement_timeout:
         description:
           - The timeout for one statement, or for reading one server's state, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_receiver_timeout:
         description:
           - The timeout for a replica to connect to its source, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_stall_timeout:
         description:
           - Seconds without progress after which a replica that is catching up counts as stalled.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_clone_timeout:
         description:
           - The seconds for which a clone may make no progress.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       replication_restart_timeout:
         description:
           - The timeout for a cloned server to restart, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float

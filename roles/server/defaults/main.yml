@@ -9,8 +9,8 @@ server_packages: "{{ (__server_packages | default({}))[server_install_from] | de
 server_python: "{{ __server_python | default('/usr/bin/python3') }}"
 server_python_packages: "{{ __server_python_packages | default([]) }}"
 server_mysql_series: "8.4"
-server_mysql_apt_uri: "https://repo.mysql.com/apt/{{ ansible_facts.distribution | lower }}/"
-server_mysql_apt_suite: "{{ ansible_facts.distribution_release }}"
+server_mysql_apt_uri: "https://repo.mysql.com/apt/{{ ansible_facts.distribution | default('') | lower }}/"
+server_mysql_apt_suite: "{{ ansible_facts.distribution_release | default('') }}"
 server_mysql_apt_component: "mysql-{{ __server_mysql_line }}{{ __server_long_term }}"
 server_mysql_yum_baseurl: "https://repo.mysql.com/yum/mysql-{{ __server_mysql_line }}-community/el/{{ __server_release }}/$basearch/"
 server_mysql_tools_yum_baseurl: >-
@@ -19,7 +19,7 @@ server_mysql_tools_yum_baseurl: >-
 server_mysql_key: https://repo.mysql.com/RPM-GPG-KEY-mysql-2025
 server_percona_product: "ps-{{ '9x-innovation' if __server_mysql_line == 'innovation' else __server_series | replace('.', '') ~ __server_long_term }}"
 server_percona_apt_uri: "https://repo.percona.com/{{ server_percona_product }}/apt"
-server_percona_apt_suite: "{{ ansible_facts.distribution_release }}"
+server_percona_apt_suite: "{{ ansible_facts.distribution_release | default('') }}"
 server_percona_yum_baseurl: "https://repo.percona.com/{{ server_percona_product }}/yum/release/{{ __server_release }}/RPMS/$basearch"
 server_percona_telemetry_apt_uri: https://repo.percona.com/telemetry/apt
 server_percona_telemetry_yum_baseurl: "https://repo.percona.com/telemetry/yum/release/{{ __server_release }}/RPMS/$basearch"

@@ -140,8 +140,7 @@ argument_specs:
       server_memory_fraction:
         description:
           - The fraction of the host's memory used for the buffer pool.
-          - Write it as V(0.6) or V(60%).
-        type: raw
+        type: float
       server_innodb_buffer_pool_size:
         description:
           - The size of the buffer pool.
@@ -165,8 +164,7 @@ argument_specs:
       server_binlog_retention:
         description:
           - The binlog retention period, in seconds. It should cover at least the point-in-time recovery (PITR) window.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       server_replica_parallel_workers:
         description:
           - The number of applier worker threads on a replica. By default four for each CPU, from 32 to 64.
@@ -201,23 +199,19 @@ argument_specs:
       server_restart_timeout:
         description:
           - The timeout for a restarted replica to resume replication, in seconds.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       server_stop_patience:
         description:
           - Seconds that the guarded stop waits for acknowledgements before it kills application sessions.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       server_stop_budget:
         description:
           - The time limit of the guarded stop, in seconds. If commits are still waiting then, it kills mysqld.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       server_stop_timeout:
         description:
           - Seconds allowed for the clean shutdown that follows, before systemd kills mysqld.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       server_cluster:
         description:
           - The name of the cluster, used in the manifests of rejoin archives and in the name of the cluster lock.
@@ -226,14 +220,12 @@ argument_specs:
         description:
           - The timeout of the pre-start check (gate), in seconds. After a crash it waits this long for the other
             servers to respond, then lets mysqld start without them. Time in which a failover is running does not count.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       server_gate_settle:
         description:
           - Seconds that the pre-start check waits for a failover to become visible, when no other server is primary
             yet. Must exceed the time that a manager needs to detect a crash and promote a replica.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       server_automatic_clone:
         description:
           - Whether an old primary or a semi-sync replica that has committed unacknowledged transactions archives them and is
@@ -256,8 +248,7 @@ argument_specs:
       server_tls_ca_days:
         description:
           - The validity of the CA certificate, in days.
-          - It may have a unit, as in V(90d).
-        type: raw
+        type: int
       server_tls_replace_ca:
         description:
           - Reissue the servers' certificates although their CA is missing on the CA host, or another one is there.
@@ -282,13 +273,11 @@ argument_specs:
       server_tls_days:
         description:
           - The validity of a server certificate, in days.
-          - It may have a unit, as in V(90d).
-        type: raw
+        type: int
       server_tls_renew_before:
         description:
           - A certificate that expires within this many days is renewed, without a restart.
-          - It may have a unit, as in V(90d).
-        type: raw
+        type: int
       server_tls_names:
         description:
           - Additional DNS names and IP addresses for the certificate.

@@ -8,7 +8,7 @@ __server_config: /etc/my.cnf.d/zz-lossless.cnf
 __server_include_file: /etc/my.cnf
 __server_include_directory: /etc/my.cnf.d
 # Python 3.6 (RHEL 8) and PyMySQL 0.10 (RHEL 9) are too old.
-__server_appstream: "{{ lookup('lossless.mysql_ha.derived', 'appstream_python') }}"
+__server_appstream: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_rhel_python') }}"
 __server_modern: "{{ ansible_facts.distribution_major_version is version('10', '>=') }}"
 __server_python: "{{ '/usr/bin/python3' if __server_modern else '/usr/bin/' ~ __server_appstream }}"
 __server_python_packages: "{{ __server_python_modern if __server_modern else __server_python_beside }}"

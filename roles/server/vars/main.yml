@@ -109,7 +109,7 @@ __server_mysqld_paths:
   - /usr/sbin/mysqld
   - /usr/libexec/mysqld
 
-__server_release: "{{ ansible_facts.distribution_major_version | string }}"
+__server_release: "{{ ansible_facts.distribution_major_version | default('') | string }}"
 __server_control_hosts: >-
   {{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_control_hosts')) }}
 # Each LTS series has its own repository; the innovation releases share one.

@@ -26,13 +26,11 @@ argument_specs:
       vip_write_port:
         description:
           - The TCP port that leads to mysqld only while this host holds the lease; 0 for none.
-          - V(off) is the same as V(0).
-        type: raw
+        type: int
       vip_health_port:
         description:
           - The port of the HTTP health checks; 0 for none.
-          - V(off) is the same as V(0).
-        type: raw
+        type: int
       vip_health_address:
         description:
           - The address on which the health checks listen. Empty for all addresses.
@@ -46,13 +44,11 @@ argument_specs:
       vip_hook_timeout:
         description:
           - Seconds after which a run of the hook is killed and counts as failed.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_hook_interval:
         description:
           - Seconds between repetitions of a hook that has succeeded; 0 for no repetition.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_mysql_client_port:
         description:
           - The client port of the local server, to which the write port leads.
@@ -105,39 +101,33 @@ argument_specs:
       vip_tick:
         description:
           - Seconds between the keeper's polls of the local server during a change of role, or while a heartbeat is late.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_heartbeat_interval:
         description:
           - Seconds between two heartbeats of the primary.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_lease:
         description:
           - Seconds for which an acknowledged heartbeat entitles the host to hold the VIPs, counted from before it was
             sent.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_probe_wait:
         description:
           - Seconds to wait for a reply to the address probe before a VIP is taken.
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_failover_notice:
         description:
           - The minimum time, in seconds, that a primary must be unreachable before any failover may start. Must
             exceed C(vip_lease + vip_tick).
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2s).
-        type: raw
+        type: float
       vip_watchdog:
         description:
           - The systemd watchdog timeout of the keeper, in seconds.
           - The default is derived from C(mysql_ha_failure_timeout).
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
       vip_packages:
         description:
           - The packages that the keeper needs. The default depends on the operating system.
@@ -151,8 +141,7 @@ argument_specs:
       vip_verify_timeout:
         description:
           - The timeout for the keeper to write its status after a start, in seconds.
-          - It may have a unit, as in V(2m).
-        type: raw
+        type: int
   check:
     short_description: Check the ports, the VIPs and the hook
     description:

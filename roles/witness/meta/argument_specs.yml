@@ -26,8 +26,7 @@ argument_specs:
         description:
           - The size of its files, in MiB, at which it stops acknowledging. It needs more than a few files only while
             a replica lags or is down.
-          - It may have a unit, as in V(10G).
-        type: raw
+        type: int
       witness_is_sidecar:
         description:
           - Whether it acknowledges in place of the database server on this host.

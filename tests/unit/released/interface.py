@@ -109,9 +109,7 @@ def gone(before: Any, after: Any, place: str = "") -> Iterator[str]:
 
 def _narrowed(before: Mapping[str, Any], after: Mapping[str, Any], place: str) -> Iterator[str]:
     """Yield a line for each way in which an option accepts less, or has another default."""
-    # Ansible has no type for a number that may have a unit. test_units.py checks that these still take bare numbers.
-    gained_units = place.startswith("roles.") and before["type"] in ("int", "float") and after["type"] == "raw"
-    for field in ("default",) if gained_units else ("type", "default"):
+    for field in ("type", "default"):
         if before[field] != after[field]:
             yield f"{place}: its {field} was {before[field]!r} and is {after[field]!r}"
     if after["required"] and not before["required"]:

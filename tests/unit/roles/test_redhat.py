@@ -41,7 +41,7 @@ def applies(task: dict[str, Any], **known: Any) -> bool:
     ("release", "python", "packages"),
     [
         ("8", "/usr/bin/python3.11", ["python3.11-PyMySQL", "mysql-server"]),
-        ("9", "/usr/bin/python3.12", ["python3.12-PyMySQL", "mysql-server"]),
+        ("9", "/usr/bin/python3.11", ["python3.11-PyMySQL", "mysql-server"]),
         ("10", "/usr/bin/python3", ["python3-PyMySQL", "mysql8.4-server"]),
     ],
 )
@@ -54,14 +54,9 @@ def test_each_release_has_its_python_and_packages(release: str, python: str, pac
         assert packages[0] in variable(role, f"{role}_packages", **given(release))
 
 
-@pytest.mark.parametrize(
-    ("release", "running", "python"),
-    [("8.9", "3.6.8", "3.11"), ("8.10", "3.6.8", "3.12"), ("9", "3.9.2", "3.12"), ("9.6", "3.11.9", "3.11")],
-)
-def test_retired_python_stays_only_where_it_is_needed(release: str, running: str, python: str) -> None:
-    found = facts(release[0], distribution_version=release, python_version=running)
-    for role in ("server", "backup", "witness"):
-        assert variable(role, f"{role}_python", ansible_facts=found) == f"/usr/bin/python{python}"
+def test_one_variable_selects_the_python_of_all_services() -> None:
+    for role in ("server", "vip", "manager", "consistency", "backup", "witness"):
+        assert variable(role, f"{role}_python", **given(mysql_ha_rhel_python="python3.12")) == "/usr/bin/python3.12"
 
 
 def test_packages_are_installed_without_the_module_on_rhel_8() -> None:

@@ -54,12 +54,12 @@ def test_ambiguous_or_impossible_value_is_refused(name, given):
         value_of(name, {name: given}.get)
 
 
-def test_options_with_units_pass_ansible_and_keep_the_meaning_of_a_bare_number():
+def test_options_with_units_keep_the_meaning_of_a_bare_number():
     for path in CHECKOUT.glob("roles/*/meta/argument_specs.yml"):
         for entry in load(path)["argument_specs"].values():
             for name, option in (entry.get("options") or {}).items():
-                if name in schema.ROLE_TYPES or option["type"] == "raw":
-                    assert option["type"] in ("raw", "str"), name
+                if name in schema.ROLE_TYPES:
+                    assert (option["type"] in ("int", "float")) == (name in schema.ROLE_NUMBERS), name
                     assert [float(value_of(name, {name: one}.get)) for one in (1, "1", 1.0)] == [1, 1, 1], name
 
 

@@ -111,6 +111,7 @@ def test_validate_refuses_what_site_would_refuse(play, variables, messages):
         ("recover_schema", ["-e", "mysql_ha_restore_until=", "--tags=any"], "is empty"),
         ("switchover", ["-e", "mysql_ha_new_primary=db2 mysql_ha_control_hosts=localhost"], "Did you mean"),
         ("continue_alone", ["-e", "mysql_ha_decided_by=Your Name", "--limit=control1"], "at its first space"),
+        ("backup", ["-e", "backup_keep_days=36h"], "Write backup_keep_days=1.5,"),
         ("own.yml", [], "mysql_ha_primray (given for this run)"),
     ],
 )
@@ -124,3 +125,17 @@ def test_guarded_playbook_ends_in_its_first_task(play, tmp_path, playbook, argum
 def test_other_playbook_warns_once_and_continues(play, tmp_path):
     status, output = play("layout", f"mysql_ha_no_promote: true\nmysql_ha_report_directory: {tmp_path}")
     assert not status and output.count("Did you mean mysql_ha_never_promote?") == 1, output
+
+
+def test_role_passes_ansibles_validation_with_units_and_without_facts(play, tmp_path):
+    (tmp_path / "own.yml").write_text("""
+- import_playbook: lossless.mysql_ha.layout
+- hosts: db2
+  gather_facts: false
+  roles: [lossless.mysql_ha.server]
+  pre_tasks:
+    - {debug: {msg: "got {{ server_tls_days }} {{ server_memory_fraction }}"}, tags: always}
+""")
+    variables = f"{SECRET}term: 2w\nserver_tls_days: '{{{{ term }}}}'\nserver_memory_fraction: 50%"
+    status, output = play("own.yml", variables, "--tags=always")
+    assert not status and "got 14 0.5" in output and "Validating arguments" in output, output
