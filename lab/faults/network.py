@@ -7,6 +7,7 @@ addresses.
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from collections.abc import Sequence
 
@@ -165,7 +166,9 @@ def announcement_lost(target: Target) -> None:
     ]
     for address in target.lab.where.vips:
         if ":" in address:
-            what = f"ip6 daddr ff02::/16 icmpv6 type nd-neighbor-advert icmpv6 taddr {address}"
+            # Debian 12's nft has no name for the target address.
+            announced = f"@th,64,128 {int(ipaddress.ip_address(address)):#x}"
+            what = f"ip6 daddr ff02::/16 icmpv6 type nd-neighbor-advert {announced}"
         else:
             what = f"ether daddr ff:ff:ff:ff:ff:ff arp saddr ip {address}"
         script.append(f"add rule netdev {ANNOUNCEMENT_TABLE} arriving {what} counter drop")
