@@ -132,7 +132,7 @@ format: venv ## format the Python code and apply the linter's safe fixes
 	$(VENV)/ruff format .
 
 .PHONY: archive
-archive: venv ## build the archive for Galaxy in build/archive; its address is REPOSITORY=https://..., or the Git remote
+archive: venv ## build the archive for Galaxy in build/archive; its address is REPOSITORY=URL, or the Git remote
 	$(VENV)/python -m tests.gates.galaxy_archive
 
 .PHONY: docs

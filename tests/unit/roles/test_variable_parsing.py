@@ -158,6 +158,7 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_upgrade_accept": ["upgrade_reserved_word", "upgrade_function_removed"],
     "mysql_ha_upgrade_backup": False,
     "mysql_ha_hold_packages": False,
+    "mysql_ha_rhel_python": "python3.12",
     "mysql_ha_keyring": "file",
     "mysql_ha_source_host": "10.0.0.9",
     "mysql_ha_source_port": 3307,
