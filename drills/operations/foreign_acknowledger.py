@@ -6,6 +6,9 @@ import contextlib
 import secrets
 from collections.abc import Iterator
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import ENTITLED
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
+
 from drills.core.service_mutant import Mutant, installed
 from drills.operations.stage import Stage
 from harness import cdc, keeper
@@ -17,7 +20,7 @@ MUTANTS = {
     "only_counts": Mutant(NAME, "ended", keeper.UNIT, "server/acknowledgers.py", "term is None or not term.k", "True"),
     "trusts_any_commit": Mutant(NAME, "released", keeper.UNIT, "keeper/heartbeat.py", "doubt(beat, previous)", "beat"),
 }
-_ENDED_WITHIN, _WITHIN = 2.0, 30.0
+_ENDED_WITHIN, _WATCHED_FOR, _WITHIN = 2.0, 8.0, 30.0
 
 
 @contextlib.contextmanager
@@ -67,9 +70,15 @@ def _partition(stage: Stage, outcome: str) -> None:
         stage.expect("failover", f"from {old}", lambda: reported("'proven'"), _WITHIN)
     else:
         stage.expect("not_proven", "it is refused", lambda: reported("is not a registered semi-sync replica"), _WITHIN)
-    # Several samples: a lease that a foreign session renews may lapse now and then.
-    serves = [cluster.holds_vip(old) or cluster.write_port_open(old) for _sample in range(8)]
-    stage.expect("released", old, lambda: not any(serves))
+
+    def has_lease() -> bool:
+        is_entitled = cluster.keeper_status(old)["standing"] == ENTITLED
+        return is_entitled or cluster.holds_vip(old) or cluster.write_port_open(old)
+
+    # Ending the foreign session delays each heartbeat. A lease that it renewed would therefore lapse now and then,
+    # and might stop the fencing of sessions without ever reopening the port.
+    renewed = Deadline(_WATCHED_FOR).wait_until(has_lease, 0.1)
+    stage.expect("released", f"{old}, for {_WATCHED_FOR:g} s", lambda: not renewed)
 
 
 @contextlib.contextmanager
