@@ -23,6 +23,7 @@ from benchmarks.result import Result
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.progress import log_progress
+from lab.process import wait_until
 
 NAME, BASELINE = "acknowledger_cost", "02e7e171"
 RUNS, IDLE = 3, 2000
@@ -40,7 +41,7 @@ def idle_connections(cluster: Cluster, count: int) -> Iterator[None]:
         for name in [each.name for each in cluster.access.members] if count else ():
             limit, path = hosts.sql(name, "SELECT @@max_connections, @@socket").split()
             hosts.sql(name, f"SET GLOBAL max_connections = {int(limit) + count}")
-            stack.callback(hosts.sql, name, f"SET GLOBAL max_connections = {limit}")
+            stack.callback(_restore_limit, cluster, name, int(limit))
             socket = f"/proc/{hosts.pid(name)}/root{hosts.run(name, 'realpath', path)}"
             for _each in range(count):
                 stack.enter_context(
@@ -49,6 +50,16 @@ def idle_connections(cluster: Cluster, count: int) -> Iterator[None]:
                     )
                 )
         yield
+
+
+def _restore_limit(cluster: Cluster, name: str, limit: int) -> None:
+    """The server needs seconds to end the closed sessions, and would refuse clients meanwhile."""
+
+    def have_ended() -> bool:
+        return int(cluster.hosts.sql(name, "SHOW GLOBAL STATUS LIKE 'Threads_connected'").split()[1]) < limit / 2
+
+    wait_until(have_ended, deadline=120, what=f"the end of the idle sessions on {name}", hint="see SHOW PROCESSLIST")
+    cluster.hosts.sql(name, f"SET GLOBAL max_connections = {limit}")
 
 
 def _noise(series: Series) -> float:
