@@ -40,8 +40,8 @@ class AcknowledgerGuard:
         recent = self._sightings.is_recent(self._clock())
         return [Problem("foreign_acknowledger", self._describe(), blocks_writes=False)] if recent else []
 
-    def commit_heartbeat(self, session: Session, term: int, revision: int, *, within: float) -> tuple[Row, bool]:
-        """Commit the heartbeat row. Return it, and whether only members can have acknowledged it.
+    def commit_heartbeat(self, session: Session, term: int, revision: int, *, within: float) -> tuple[Row, bool, float]:
+        """Commit the heartbeat row. Return it, whether only members can have acknowledged it, and when it was sent.
 
         That normally takes two round trips: on an overloaded host, each one uses up part of the lease.
 
@@ -51,9 +51,12 @@ class AcknowledgerGuard:
         last, record = self._last[1:] if self._last[0] is session else (Survey(), None)
         if record is None or record.revision != revision:
             record = _read_term(session, within)
-        before = dump_threads.survey(session, session.batch(SURVEY, within=within), last, within=within)
+            before = dump_threads.identify(session, within=within)  # A new record comes with other threads.
+        else:
+            before = dump_threads.survey(session, session.batch(SURVEY, within=within), last, within=within)
         found = self._check(session, record, before.dumps, within)
         clients, then = found.clients(suspect=self._sightings.expects_return(began)), [(_OWN_BEAT, ()), *SURVEY]
+        sent_at = self._clock()
         rows, *results = schema.write_keeper_heartbeat(session, term, clients, found.threads, within=within, then=then)
         after = dump_threads.survey(session, results, before, within=within)
         self._check(session, record, after.dumps, within)
@@ -63,7 +66,7 @@ class AcknowledgerGuard:
             by_members = not (missed or self._sightings.affects(began))
             if by_members:
                 self._sightings = dataclasses.replace(self._sightings, uncovered=False)
-        return rows[0], by_members
+        return rows[0], by_members, sent_at
 
     def out_of_band_clients(self, session: Session, counted: int, term: TermRow, *, within: float) -> int:
         """Return ``clients`` for an out-of-band heartbeat, given MySQL's count."""

@@ -393,8 +393,7 @@ class HeartbeatWriter(Worker):
         revision = seen.revision if seen else 0
         try:
             session = self.session()
-            sent_at = self._clock()
-            row, by_members = self._guard.commit_heartbeat(session, term, revision, within=self._deadline)
+            row, by_members, sent_at = self._guard.commit_heartbeat(session, term, revision, within=self._deadline)
             self.local_state.put_commit_time(self._clock() - sent_at)
         except HaError as error:
             self.local_state.put_error("heartbeat", error.message)

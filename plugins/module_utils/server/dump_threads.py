@@ -54,11 +54,20 @@ def survey(session: Session, results: Sequence[list[Row]], last: Survey, *, with
 
     :param last: from the same connection. A dump thread cannot change its variables.
     """
-    (ids, ended), dumps = results, last.dumps
-    if {row["id"] for row in ids} != {each.id for each in dumps}:
-        rows, ended = session.batch([(_IDENTITIES, ()), (_ENDED, ())], within=within)
-        dumps = _parse(rows)
-    return Survey(dumps, sum(int(row["ended"]) for row in ended))
+    ids, ended = results
+    if {row["id"] for row in ids} != {each.id for each in last.dumps}:
+        return identify(session, within=within)
+    return Survey(last.dumps, _count(ended))
+
+
+def identify(session: Session, *, within: float) -> Survey:
+    """Take a survey that relies on no earlier one."""
+    rows, ended = session.batch([(_IDENTITIES, ()), (_ENDED, ())], within=within)
+    return Survey(_parse(rows), _count(ended))
+
+
+def _count(ended: Iterable[Row]) -> int:
+    return sum(int(row["ended"]) for row in ended)
 
 
 def _parse(rows: Iterable[Row]) -> tuple[DumpThread, ...]:

@@ -3,6 +3,7 @@
 
 import dataclasses
 import time
+from unittest import mock
 
 import pytest
 import test_witness
@@ -37,7 +38,8 @@ class Primary:
         return self.server.value("clients FROM lossless_ha.heartbeat")
 
     def beat(self):
-        return self.guard.commit_heartbeat(self.session, 1, 0, within=120)[1], self.clients()
+        revision = self.server.value("MAX(revision) FROM lossless_ha.term")
+        return self.guard.commit_heartbeat(self.session, 1, revision, within=120)[1], self.clients()
 
     def counts(self, number):
         eventually(lambda: self.server.status("Rpl_semi_sync_source_clients") == str(number))
@@ -54,6 +56,7 @@ def test_only_members_acknowledge(fresh):
     cluster = fresh(3)
     cluster.converge()
     primary, (_s1, s2, s3) = Primary(cluster), cluster.servers
+    lease_starts_between_the_scan_and_the_commit(primary)
     reconnected_replica_counts_once(primary, s2)
     s3.sql("STOP REPLICA IO_THREAD")
     eventually(lambda: primary.beat() == (True, 1))
@@ -65,6 +68,14 @@ def test_only_members_acknowledge(fresh):
     client_between_two_scans_is_noticed(primary, s2)
     unregistered_replica_is_ended_until_it_follows_the_advice(primary, s3)
     rest_ends_with_read_only_and_with_a_shutdown(primary)
+
+
+def lease_starts_between_the_scan_and_the_commit(primary):
+    with mock.patch.object(primary.session, "batch", wraps=primary.session.batch) as batch:
+        guard = AcknowledgerGuard(lambda: batch.call_count, print)
+        sent_at = guard.commit_heartbeat(primary.session, 1, 0, within=120)[2]
+    commits = ["INSERT" in call.args[0][0][0] for call in batch.call_args_list]
+    assert sent_at == commits.index(True) == 1
 
 
 def reconnected_replica_counts_once(primary, replica):
