@@ -281,7 +281,9 @@ def wipe(local, params, warn):
 
 def clone(local, params, _warn):
     checkpoint = Checkpoint.of(params["checkpoint"])
-    donor = new_server.Donor(login=glue.clone_login(params), **params["donor"])
+    # Before ansible-core 2.19, a templated number in a mapping arrives as text.
+    given = {**params["donor"], "port": int(params["donor"]["port"])}
+    donor = new_server.Donor(login=glue.clone_login(params), **given)
     values = long_step.follow(
         local.state_directory,
         lambda on_progress: new_server.clone(local, checkpoint, donor, Throttle(params["data_bandwidth"]), on_progress),
