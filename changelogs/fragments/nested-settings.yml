@@ -6,6 +6,7 @@ minor_changes:
   - Your own certificates and ``mysql_ha_ca`` are checked on the controller (key, chain, dates, names, usage) before any is installed.
   - Backup keys, password files and token files may begin with a byte order mark.
 bugfixes:
+  - server role - MySQL 8.4 refused to reload a certificate of your own whose intermediate CA was only in the certificate file.
   - The manager's settings refuse NaN, infinity and control characters, and ``preferred_zone`` ignores case.
   - An unknown key in ``tls_requires`` of a user is refused. It used to require only TLS.
 security_fixes:

@@ -37,7 +37,7 @@ from jinja2 import UndefinedError
 from ..module_utils.detection import derive
 from ..module_utils.group.state import RECOVERY_PREFIX
 from ..plugin_utils import schema
-from ..plugin_utils.ansible_versions import keep_text
+from ..plugin_utils.ansible_versions import decrypt, keep_text
 from ..plugin_utils.applications import authentication
 from ..plugin_utils.certificate_names import find_objection
 from ..plugin_utils.mysql_collection import find_mysql_collection
@@ -119,6 +119,12 @@ class LookupModule(LookupBase):
             "innodb_cluster": is_group,
             "layout": self._query("layout", for_manager=True)[0],
         }
+
+    def custom_ca_file(self) -> str:
+        from ..plugin_utils import pem  # Its import is slow, and most clusters do not need it.
+
+        ca, _key, cert = decrypt(self._templar.template(self._variables["__server_pem"]))
+        return pem.build_ca_file(ca, cert)
 
     def mysql_collection(self) -> str:
         return find_mysql_collection()

@@ -86,6 +86,16 @@ def without_keys(text: str) -> str:
     return _KEY.sub("", text)
 
 
+def build_ca_file(ca: str, cert: str) -> str:
+    """Add the intermediate CAs of a chain: MySQL 8.4 reloads a certificate only if its CA file alone verifies it.
+
+    That trusts nothing more, because a chain must still end in a root, and none is added.
+    """
+    missing = [block for block in _CERTIFICATE.findall(cert)[1:] if block not in ca]
+    added = [block for block in missing for each in read_details(block) if each.subject != each.issuer]
+    return without_keys(ca) + "".join(f"\n{block}\n" for block in added)
+
+
 def load(
     ca: str = "", cert: Optional[str] = None, key: str = "", *, server: bool = False, level: int = 0
 ) -> ssl.SSLContext:

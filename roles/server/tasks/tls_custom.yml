@@ -9,7 +9,7 @@
     files:
       - "{{ __server_tls_directory_entry }}"
       - path: "{{ __server_tls_directory }}/ca.pem"
-        content: "{{ __server_pem[0] | regex_replace(__server_tls_key_pattern, '') }}"
+        content: "{{ lookup('lossless.mysql_ha.derived', 'custom_ca_file') }}"
         owner: root
         group: root
         mode: "0644"

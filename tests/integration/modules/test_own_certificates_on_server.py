@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import pymysql
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.pem import build_ca_file
 from containers import docker
 from scratch import OWN_FIRST
 
@@ -25,7 +26,8 @@ def test_verdicts_agree_with_mysqld_and_its_clients(farm):
     cases, observed = build_cases(server.address), {}
     with server.connected() as connection, connection.cursor() as cursor:
         for name, case in cases.items():
-            for part, text in zip(("ca", "cert", "key"), case, strict=False):
+            files = {"ca": build_ca_file(case.ca_cert, case.cert), "cert": case.cert, "key": case.key}
+            for part, text in files.items():
                 (farm.files / f"own-{part}.pem").write_bytes(text.encode())
                 cursor.execute(f"SET GLOBAL ssl_{part} = '/scratch/own-{part}.pem'")
             verified = {"ssl_ca": str(farm.files / "own-ca.pem"), "ssl_verify_cert": True, "ssl_verify_identity": True}

@@ -92,3 +92,15 @@ def test_key_in_a_certificate_file_is_not_made_public(cases):
     files = evaluated("server", task["lossless.mysql_ha.mysql_host_files"]["files"], given, task["vars"])
     assert [each["mode"] for each in files if "PRIVATE KEY" in str(each)] == ["0640"]
     assert files[3]["content"] == cases["plain"].cert
+
+
+def test_ca_file_gets_the_intermediate_of_a_chain_but_no_other_root(cases):
+    ca, chain, key = cases["intermediate with the certificate"][:3]
+    given = {
+        "mysql_ha_tls_ca_cert": ca,
+        "mysql_ha_tls_key": key,
+        "mysql_ha_tls_cert": chain + cases["self-signed"].cert,
+    }
+    task = tasks("server", "tls_custom")["TLS | Install the custom CA, key and certificate"]
+    files = evaluated("server", task["lossless.mysql_ha.mysql_host_files"]["files"], given, task["vars"])
+    assert sorted(files[1]["content"].split()) == sorted(cases["intermediate with the CA"].ca_cert.split())
