@@ -19,7 +19,7 @@ USER = "lossless-mysql-backup"
 _STREAM, FULL_UNIT = "lossless-mysql-ha-stream", "lossless-mysql-ha-full@clone"
 _BACKUP_SECONDS, _ARCHIVE_SECONDS = 900.0, 120.0
 _WIPE = f"""
-for login in {COPIES}/*/login.cnf; do runuser -u {USER} -- mysql --defaults-file="$login" -e SHUTDOWN; done
+runuser -u {USER} -- sh -c 'kill -KILL $(pidof mysqld)'
 for name in stream custody catalogue removal offsite full verification; do
   systemctl stop "lossless-mysql-ha-$name*.timer"
   systemctl stop "lossless-mysql-ha-$name*"
