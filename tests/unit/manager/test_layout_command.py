@@ -98,7 +98,11 @@ def test_without_a_membership_record_k_must_be_configured_or_given(serve: Callab
 
 
 def test_names_cannot_control_the_terminal(serve: Callable[[dict[str, Any]], Session]) -> None:
-    session = serve(status_of(SimulatedCluster(5, 2), layout={"managers": [{"name": "ha\x1b[2J"}]}))
+    with pytest.raises(HaError, match="control character"):
+        configured(layout={"managers": [{"name": "ha\x1b[2J"}]})
+    # The manager of an earlier release may still send one.
+    status = status_of(SimulatedCluster(5, 2), layout={"managers": [{"name": "haESC[2J"}]})
+    session = serve(json.loads(json.dumps(status).replace("haESC", r"ha\u001b")))
     assert session.run("layout", "ledger") == 0 and "managers: ha [2J" in session.out
 
 
