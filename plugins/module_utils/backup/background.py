@@ -147,6 +147,16 @@ def _work(full: str, run: str, work: Work) -> None:
         result = work(report_progress)
     except HaError as error:
         _write(full, {**identity, "line": "", "error": error.as_result()})
+    except Exception as error:  # noqa: BLE001 - reported to the caller, which is another process
+        os.write(2, traceback.format_exc().encode())
+        log = os.path.join(full, _LOG)
+        crash = HaError(
+            "backup_interrupted",
+            f"the background process failed with {type(error).__name__}",
+            evidence={"log": log, "crashed": True},
+            next_step=f"Read the traceback in {log}. If it shows no fault of the host, report it as a bug.",
+        )
+        _write(full, {**identity, "line": "", "error": crash.as_result()})
     else:
         _write(full, {**identity, "line": "", "result": result})
 

@@ -33,7 +33,7 @@ def follow(
     try:
         state = background.follow_in_background(directory, work, run=run, seconds=pause_after or float("inf"))
     except HaError as error:
-        if error.code == "backup_interrupted":
+        if error.code == "backup_interrupted" and not error.evidence.get("crashed"):
             error.message, error.next_step = "the process of this step was killed", "Run the playbook again."
         raise
     if state.result is None:

@@ -399,8 +399,9 @@ def test_background_error_and_kill_are_reported(tmp_path: Path) -> None:
         {"free": 0},
         "Make some.",
     )
-    for dies in (lambda _say: os.kill(os.getpid(), signal.SIGKILL), lambda _say: 1 / 0):
-        with pytest.raises(HaError) as caught:
+    deaths = {"killed": lambda _say: os.kill(os.getpid(), signal.SIGKILL), "ZeroDivisionError": lambda _say: 1 / 0}
+    for cause, dies in deaths.items():
+        with pytest.raises(HaError, match=cause) as caught:
             followed(tmp_path, dies)
         assert caught.value.code == "backup_interrupted"
     assert "ZeroDivisionError" in (tmp_path / "at_work.log").read_text()
