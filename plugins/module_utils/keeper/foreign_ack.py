@@ -50,12 +50,15 @@ class AcknowledgerGuard:
         began = self._clock()
         last, record = self._last[1:] if self._last[0] is session else (Survey(), None)
         if record is None or record.revision != revision:
-            record = _read_term(session, within)
-            before = dump_threads.identify(session, within=within)  # A new record comes with other threads.
+            scan = dump_threads.IDENTIFY  # A new record comes with other threads, and more are still connecting.
+            terms, *results = session.batch([(schema.SELECT_TERM, ()), *scan], within=within)
+            record = _parse_term(terms)
         else:
-            before = dump_threads.survey(session, session.batch(SURVEY, within=within), last, within=within)
+            scan = SURVEY
+            results = session.batch(scan, within=within)
+        before = dump_threads.survey(session, results, last, within=within)
         found = self._check(session, record, before.dumps, within)
-        clients, then = found.clients(suspect=self._sightings.expects_return(began)), [(_OWN_BEAT, ()), *SURVEY]
+        clients, then = found.clients(suspect=self._sightings.expects_return(began)), [(_OWN_BEAT, ()), *scan]
         sent_at = self._clock()
         rows, *results = schema.write_keeper_heartbeat(session, term, clients, found.threads, within=within, then=then)
         after = dump_threads.survey(session, results, before, within=within)
@@ -106,8 +109,12 @@ class AcknowledgerGuard:
 
 
 def _read_term(session: Session, within: float) -> Optional[TermRow]:
+    return _parse_term(session.query(schema.SELECT_TERM, within=within))
+
+
+def _parse_term(rows: Sequence[Row]) -> Optional[TermRow]:
     try:
-        return schema.term_from_row(session.one(schema.SELECT_TERM, within=within))
+        return schema.term_from_row(rows[0]) if rows else None
     except (KeyError, TypeError, ValueError):
         return None  # edited manually; ``fencing`` reports that
 

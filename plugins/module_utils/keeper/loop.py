@@ -29,6 +29,9 @@ ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 60.0)
 PROBES = 3
 """Number of probes sent within ``probe_wait``."""
 
+PROBE_AGAIN_AT = (0.08, 0.16, 0.24, 0.32, 0.4, 0.48)
+"""Seconds after a new primary's probe at which it is repeated, so that it outlasts a slow first heartbeat."""
+
 RETRY_AFTER = 0.5
 """Seconds until a failed action is retried. A failed release is retried on every tick."""
 
@@ -102,6 +105,9 @@ class ManagedVip:
         self.changed_because = "starting"
         self.changed_text = "the keeper is starting"
         self.probes_due: list[float] = []
+        self.repeats_due: list[float] = []
+        self.repeated_at = math.inf
+        """When the probe was last repeated, while an answer to that may still come."""
         self.announcements_due: list[float] = []
         self.not_before = -math.inf
         self.expires_at = math.inf
@@ -257,6 +263,8 @@ class Loop:
                 while watched.probes_due and watched.probes_due[0] <= now:
                     watched.probes_due.pop(0)
                     link.probe()
+                if not (claims or watched.state.probe.other_mac):
+                    self._repeat_probe(watched, link, now)
             if watched.state.held:
                 announce = bool(watched.announcements_due) and watched.announcements_due[0] <= now
                 while watched.announcements_due and watched.announcements_due[0] <= now:
@@ -289,6 +297,16 @@ class Loop:
             )
             self._status_changed = True
 
+    def _repeat_probe(self, watched: ManagedVip, link: Link, now: float) -> None:
+        """Repeat an unanswered probe. The repetition replaces it once that is unanswered too."""
+        if now >= watched.repeated_at + self._timing.probe_wait:
+            watched.update(probe=lease.Probe(watched.repeated_at))
+            watched.repeated_at = math.inf
+        if watched.repeats_due and watched.repeats_due[0] <= now < watched.repeated_at:
+            watched.repeats_due = [at for at in watched.repeats_due if at > now]
+            link.probe()
+            watched.repeated_at = self._env.clock()
+
     def _act(self, watched: ManagedVip) -> None:
         """Decide and execute the action for one VIP, on the current facts."""
         facts = self._facts()
@@ -303,11 +321,11 @@ class Loop:
         elif facts.now < watched.not_before:
             return
         elif decision.action == lease.PROBE:
-            self._probe(watched, facts.now)
+            self._probe(watched, facts.now, PROBE_AGAIN_AT if decision.code == "no_lease" else ())
         elif decision.action in (lease.TAKE, lease.RENEW):
             self._hold(watched, decision, facts)
 
-    def _probe(self, watched: ManagedVip, now: float) -> None:
+    def _probe(self, watched: ManagedVip, now: float, again_at: Sequence[float]) -> None:
         conflict_since = watched.state.conflict_since
         if watched.state.probe is not None and not watched.state.probe.other_mac:
             conflict_since = None
@@ -321,6 +339,7 @@ class Loop:
             return
         wait = self._timing.probe_wait
         watched.probes_due = [now + wait * number / PROBES for number in range(1, PROBES)]
+        watched.repeats_due, watched.repeated_at = [now + offset for offset in again_at], math.inf
         watched.update(probe=lease.Probe(now), conflict_since=conflict_since)
 
     def _hold(self, watched: ManagedVip, decision: lease.Decision, facts: lease.Facts) -> None:

@@ -31,6 +31,9 @@ _ENDED = """SELECT COUNT_STAR AS ended FROM performance_schema.events_statements
 SURVEY: tuple[Statement, ...] = ((_IDS, ()), (_ENDED, ()))
 """The statements for ``survey``, which can share a round trip with others."""
 
+IDENTIFY: tuple[Statement, ...] = ((_IDENTITIES, ()), (_ENDED, ()))
+"""The same with the threads' identities. It costs more, but saves a second scan if the threads have changed."""
+
 COUNT_REPEATED = f"""SELECT COUNT(CONCAT({_UUID}, t.PROCESSLIST_HOST)) - COUNT(DISTINCT {_UUID}, t.PROCESSLIST_HOST)
     {_DUMPS} AND {_ACKNOWLEDGES}"""
 """Select by how much MySQL's count of semi-sync replicas is too high, because some have just reconnected."""
@@ -50,19 +53,15 @@ def read(session: Session, *, within: float) -> tuple[DumpThread, ...]:
 
 
 def survey(session: Session, results: Sequence[list[Row]], last: Survey, *, within: float) -> Survey:
-    """Evaluate the results of ``SURVEY``, and identify the threads if they are not those of the last one.
+    """Evaluate the results of ``SURVEY`` or ``IDENTIFY``. Identify the threads if they are not yet known.
 
     :param last: from the same connection. A dump thread cannot change its variables.
     """
-    ids, ended = results
-    if {row["id"] for row in ids} != {each.id for each in last.dumps}:
-        return identify(session, within=within)
-    return Survey(last.dumps, _count(ended))
-
-
-def identify(session: Session, *, within: float) -> Survey:
-    """Take a survey that relies on no earlier one."""
-    rows, ended = session.batch([(_IDENTITIES, ()), (_ENDED, ())], within=within)
+    rows, ended = results
+    if any("acknowledges" not in row for row in rows):
+        if {row["id"] for row in rows} == {each.id for each in last.dumps}:
+            return Survey(last.dumps, _count(ended))
+        rows, ended = session.batch(IDENTIFY, within=within)
     return Survey(_parse(rows), _count(ended))
 
 

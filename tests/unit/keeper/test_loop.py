@@ -162,6 +162,18 @@ def test_new_primary_takes_the_vip_within_a_tick_and_a_probe(host: Host) -> None
     assert sum(what == "probe" for _at, what in host.sent) == 3
 
 
+@pytest.mark.parametrize("delay", [0.12, 0.15, 0.25, 0.33, 0.5])
+@pytest.mark.parametrize("in_use", [False, True])
+def test_slow_first_heartbeat_needs_no_second_wait_for_a_probe(host: Host, delay: float, in_use: bool) -> None:
+    host.acknowledges = False
+    host.run(0.05)
+    host.stranger_answers = in_use
+    host.run(delay - 0.05)
+    host.acknowledges = True
+    host.run(0.001)
+    assert host.has_it is not in_use
+
+
 def test_vip_is_announced_repeatedly_for_a_minute(host: Host) -> None:
     host.run(70)
     announced = [at for at, what in host.sent if what == "announce"]
