@@ -141,15 +141,16 @@ class Journey:
         for statement in (line for line in lines if line.endswith(";")):
             yield settled("advice", functools.partial(self._hosts.sql, self._source, statement), statement.strip())
 
-        # The settings differ still, so everything is deployed, but the cutover waits.
+        self._adopt_settings("\n".join(lines).partition("Before the cutover")[0])
+
+        # Other settings differ still, so everything is deployed, but the cutover waits.
         waiting = self._playbooks.attempt("migrate_in", mysql_ha_cut_over=True)
         yield checks.refusal(
             waiting,
             ("migration_changes_behaviour", "same passwords and grants", *_SETTINGS, "The source takes the writes"),
         )
         yield self._application.moved(waiting.began, SOURCE)
-        adopted = re.findall(r"server_settings: \{(.*)\}", "\n".join(lines))
-        self._set(server_settings=_LOWER_CASE | yaml.safe_load("\n".join(adopted)))
+        self._adopt_settings("\n".join(lines))
         done = self._playbooks.run("migrate_in", mysql_ha_cut_over=True)
         yield self._application.moved(done.began, SOURCE, CLUSTER)
         self._facts["write_outage_s"] = self._application.longest_pause(done.began)
@@ -158,6 +159,10 @@ class Journey:
         yield check("advice", values if len(values) > 1 else [], "the members have the source's settings")
         self._hosts.container(self._source).kill()
         yield self._is_healthy()
+
+    def _adopt_settings(self, report: str) -> None:
+        advised = yaml.safe_load("\n".join(re.findall(r"server_settings: \{(.*)\}", report)))
+        self._set(server_settings=_LOWER_CASE | (advised or {}))
 
     def _primary(self) -> str:
         return next(name for name in _SERVERS if self._hosts.sql(name, "SELECT @@read_only") == "0")

@@ -89,6 +89,11 @@ class Target:
         return version_tuple(f"{self.version}.999")
 
 
+def expected_version(planned: str, installed_here: str) -> str:
+    """Replace a series with the backup host's release of it. A mirror need not offer the vendor's newest release."""
+    return installed_here if installed_here.startswith(f"{planned}.") else planned
+
+
 def find_obstacles(
     source: SourceFacts,
     targets: Sequence[Target],
@@ -265,8 +270,9 @@ def _versions(source: SourceFacts, target: Target, method: str, copies: bool) ->
             name="upgrade_path_unsupported",
         )
     if copies and method == CLONE and not Dialect(ours).clone_compatible(theirs):
+        version = target.version if target.version.count(".") > 1 else f"presumably the newest {target.version}"
         yield Obstacle(
-            f"CLONE needs the same series, and before 8.0.37 the same release ({source.version}, {target.version})",
+            f"CLONE needs the same series, and before 8.0.37 the same release ({source.version}, {version})",
             "Install the source's release and upgrade afterwards, or set mysql_ha_source_method to mydumper.",
         )
     if source.upgrade is not None:

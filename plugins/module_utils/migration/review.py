@@ -8,6 +8,7 @@ import sys
 import time
 from typing import Any, Mapping, Sequence
 
+from ..backup import programs
 from ..backup.manifest import MYSQLDUMP
 from ..consistency import findings
 from ..consistency import run as comparison
@@ -25,6 +26,8 @@ from .obstacle import Obstacle
 
 def predict_obstacles(migration: Migration, hosts: Sequence[Mapping[str, Any]], *, copies: bool) -> list[Obstacle]:
     """Return the obstacles for members that will be deployed on these hosts."""
+    here = programs.program_of("mysqld", "").version
+    hosts = [{**each, "version": preflight.expected_version(each["version"], here)} for each in hosts]
     with migration.connect() as source:
         return _obstacles(migration, source, [facts.predict_member(source, each) for each in hosts], copies)
 

@@ -142,3 +142,11 @@ def test_accounts_are_compared(source, member, newer, expected):
 def test_grants_of_8_0_are_loaded_into_a_later_series(version, expected):
     grant = b"GRANT ROLE_ADMIN,%s,SYSTEM_USER ON *.* TO `SET_USER_ID`@`localhost`;;\n"
     assert current_privileges(grant % b"SET_USER_ID", Dialect(version)) == grant % expected
+
+
+@pytest.mark.parametrize(
+    ("planned", "here", "clones"),
+    [("8.0", "8.0.33", True), ("8.0", "8.0.40", False), ("8.0", "", False), ("8.0.40", "8.0.33", False)],
+)
+def test_bare_hosts_are_expected_to_get_the_release_of_the_backup_host(planned, here, clones):
+    assert (find({"version": "8.0.33"}, version=preflight.expected_version(planned, here)) == []) is clones
