@@ -118,10 +118,24 @@ def _start_detached(full: str, work: Work) -> str:
             _detach(os.path.join(full, _LOG))
             _work(full, run, work)
     finally:
-        if sys.exc_info()[0] is not None:
-            os.write(2, traceback.format_exc().encode())
-        os._exit(0)
+        try:
+            if (error := sys.exc_info()[1]) is not None:
+                _report_crash(full, run, error)
+        finally:
+            os._exit(0)
     raise AssertionError("unreachable after os._exit")
+
+
+def _report_crash(full: str, run: str, error: BaseException) -> None:
+    os.write(2, traceback.format_exc().encode())
+    log = os.path.join(full, _LOG)
+    crash = HaError(
+        "backup_interrupted",
+        f"the background process failed with {type(error).__name__}",
+        evidence={"log": log, "crashed": True},
+        next_step=f"Read the traceback in {log}. If it shows no fault of the host, report it as a bug.",
+    )
+    _write(full, {"run": run, **_own_identity(), "line": "", "error": crash.as_result()})
 
 
 def _detach(log: str) -> None:
@@ -147,16 +161,6 @@ def _work(full: str, run: str, work: Work) -> None:
         result = work(report_progress)
     except HaError as error:
         _write(full, {**identity, "line": "", "error": error.as_result()})
-    except Exception as error:  # noqa: BLE001 - reported to the caller, which is another process
-        os.write(2, traceback.format_exc().encode())
-        log = os.path.join(full, _LOG)
-        crash = HaError(
-            "backup_interrupted",
-            f"the background process failed with {type(error).__name__}",
-            evidence={"log": log, "crashed": True},
-            next_step=f"Read the traceback in {log}. If it shows no fault of the host, report it as a bug.",
-        )
-        _write(full, {**identity, "line": "", "error": crash.as_result()})
     else:
         _write(full, {**identity, "line": "", "result": result})
 
