@@ -49,11 +49,18 @@ def ensure(series: str) -> Path:
             command = [str(prefix / "bin/python"), "-m", "pip", "install", "-qq", wanted, "PyMySQL"]
             if subprocess.run(command, check=False).returncode:
                 raise LabError(f"cannot install {wanted}, for the reason above; check ANSIBLE_CORE and the network")
+            _use_released_requirements(prefix)
             (prefix / "programs").mkdir(exist_ok=True)
             for name in _PROGRAMS:
                 (prefix / "programs" / name).unlink(missing_ok=True)
                 (prefix / "programs" / name).symlink_to(f"../bin/{name}")
     return prefix
+
+
+def _use_released_requirements(prefix: Path) -> None:
+    """Let ansible-test take everything from the package index, instead of source archives on other sites."""
+    for path in prefix.glob("lib/*/site-packages/ansible_test/_data/requirements/sanity.*.txt"):
+        path.write_text(re.sub(r" @ https://\S+", "", path.read_text()))
 
 
 def program(name: str) -> str:
