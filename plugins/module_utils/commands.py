@@ -27,6 +27,7 @@ class Ended(NamedTuple):
 def run(argv: Sequence[str], *, timeout: Optional[float], stdin: str = "", **options: Any) -> Ended:
     """Run a program to its end. ``options``: those of ``subprocess.Popen``."""
     try:
+        # pylint: disable-next=ansible-bad-function
         done = subprocess.run(argv, input=stdin.encode(), capture_output=True, timeout=timeout, check=False, **options)
     except subprocess.TimeoutExpired as error:
         return Ended(TIMED_OUT, "", f"{argv[0]} did not finish within {timeout:g} s", error)

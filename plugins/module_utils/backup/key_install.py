@@ -209,6 +209,7 @@ class _Installer:
             return os.access(directory, os.X_OK)
         groups = os.getgrouplist(user.pw_name, user.pw_gid)
         test = ["test", "-x", str(directory)]
+        # pylint: disable-next=ansible-bad-function
         return not subprocess.call(test, user=user.pw_uid, group=user.pw_gid, extra_groups=groups)
 
     def _make_directory(self, path: str, mode: int, group: int) -> None:

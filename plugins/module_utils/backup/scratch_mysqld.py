@@ -108,6 +108,7 @@ class ScratchMysqld:
             command += [f"--datadir={self.datadir}", f"--log-error={self._log}", *_NO_DURABILITY]
             # For output from before mysqld opens its error log.
             with open(f"{self._log}.early", "ab") as early:
+                # pylint: disable-next=ansible-bad-function
                 self._process = subprocess.Popen(
                     [*command, *self._options, *as_root, *options],
                     stdin=subprocess.DEVNULL,

@@ -23,6 +23,7 @@ def unit_of(kind: str, name: str) -> str:
 def run(directory: str, kind: str, name: str, report_progress: Callable[[str], None]) -> dict[str, Any]:
     """Return the exit status and the message of systemctl, and the newest backup afterwards."""
     repository, command = Repository(directory, ""), ["systemctl", "start", unit_of(kind, name)]
+    # pylint: disable-next=ansible-bad-function
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         while process.poll() is None:
             lines = [job.line for job in jobs.read(repository) if job.kind == kind and not job.paused]

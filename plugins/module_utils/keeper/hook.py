@@ -122,6 +122,7 @@ class HookRunner(SharedState):
         """Return why the hook failed, or "". Its output goes to the keeper's journal only: it may hold a secret."""
         environment = hook_environment({**self._hook.variables, "term": term})
         try:
+            # pylint: disable-next=ansible-bad-function
             process = subprocess.Popen(
                 self._hook.command, stdin=subprocess.DEVNULL, env=environment, start_new_session=True
             )

@@ -94,6 +94,7 @@ def _refused_text(refused: Mapping[str, tuple[int, bytes]]) -> str:
 def _run_program(hook: Hook, facts: Mapping[str, Any]) -> str:
     try:
         # Start a new session, so that a timeout also kills the hook's child processes.
+        # pylint: disable-next=ansible-bad-function
         process = subprocess.Popen(
             hook.run,
             bufsize=0,

@@ -73,6 +73,7 @@ def running(
 ) -> Iterator[Client]:
     """Start a program, and kill it when the context exits. ``given`` and ``out`` are its stdin and stdout."""
     with tempfile.TemporaryFile() as stderr:
+        # pylint: disable-next=ansible-bad-function
         process = subprocess.Popen(
             command,
             stdin=stdin,

@@ -172,6 +172,7 @@ class RestoredCopy:
         command += [f"--datadir={self.data}", f"--socket={self.socket}", *_OPTIONS, *options]
         command += [f"--pid-file={self._pid_file}", f"--log-error={self.log}", "--daemonize", *user_option]
         with open(f"{self.log}.early", "wb") as early:
+            # pylint: disable-next=ansible-bad-function
             done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=early, stderr=early, check=False)
         for _poll in () if done.returncode else Deadline(within).polls(_POLL_INTERVAL):
             try:

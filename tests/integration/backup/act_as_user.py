@@ -96,7 +96,7 @@ def tries() -> dict[str, list[str]]:
         if os.path.isdir(place):
             paths += [place, *(os.path.join(place, name) for name in os.listdir(place) if ".part" not in name)]
     for place, _directories, names in os.walk(repository.full):
-        complete = os.path.relpath(place, repository.full).split("/")[0] != "20260101T000000Z-clone"
+        complete = os.path.relpath(place, repository.full).partition("/")[0] != "20260101T000000Z-clone"
         paths += [place, *(os.path.join(place, name) for name in names if name != "lock")] if complete else []
     for path in dict.fromkeys(paths):
         attempt(f"rename {path}", lambda path=path: os.rename(path, f"{path}.x"))

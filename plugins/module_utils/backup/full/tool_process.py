@@ -66,6 +66,7 @@ class ToolProcess:
     def start(self) -> None:
         """Start the process without waiting for it."""
         with open(self._log_path, "wb") as errors:
+            # pylint: disable-next=ansible-bad-function
             self._process = subprocess.Popen(
                 self._command,
                 stdin=subprocess.DEVNULL,

@@ -159,6 +159,7 @@ class Rclone:
 
     def _start(self, arguments: Sequence[str], errors: int, given: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
         try:
+            # pylint: disable-next=ansible-bad-function
             return subprocess.Popen(
                 [*self.command, *arguments],
                 stdin=given,

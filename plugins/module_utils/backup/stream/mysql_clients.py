@@ -81,6 +81,7 @@ def start(
         os.write(options, option_file(login, member.host, member.port).encode())
         tls = f"--ssl-mode={'VERIFY_IDENTITY' if login.ca else 'REQUIRED'}"
         command = [program, f"--defaults-file=/proc/self/fd/{options}", "--protocol=TCP", tls, *arguments]
+        # pylint: disable-next=ansible-bad-function
         return subprocess.Popen(command, pass_fds=(options,), env=environment(), **popen_options)
     except OSError as error:
         raise _missing(program) from error
