@@ -12,3 +12,7 @@ bugfixes:
     ``site`` lists the obstacles to adopting running servers before it changes one, and the primary takes writes again
     directly after its restart. A refusal used to leave it read-only. Accounts with a host name, which the restart locked
     out, are now an obstacle.
+  - >-
+    ``migrate_in`` expects bare hosts to get the MySQL release of the backup host. It assumed the newest one, and refused
+    CLONE although a mirror offered the source's release.
+  - A backup, restore or migration step that crashes in the background names its log. It was reported as killed.
