@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 from dataclasses import replace
 
 import pytest
@@ -83,7 +84,7 @@ def always(_now):
 
 
 def having(**values):
-    return lambda sample: dataclasses.replace(sample, **values)
+    return functools.partial(dataclasses.replace, **values)
 
 
 def doing(activity, **values):
