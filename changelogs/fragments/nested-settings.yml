@@ -7,7 +7,7 @@ minor_changes:
   - Backup keys, password files and token files may begin with a byte order mark.
 bugfixes:
   - server role - MySQL 8.4 refused to reload a certificate of your own whose intermediate CA was only in the certificate file.
-  - The manager's settings refuse NaN, infinity and control characters, and ``preferred_zone`` ignores case.
+  - The manager's settings refuse NaN, infinity and, in a new file, control characters; ``preferred_zone`` ignores case.
   - An unknown key in ``tls_requires`` of a user is refused. It used to require only TLS.
 security_fixes:
   - A private key inside ``mysql_ha_tls_cert`` or ``mysql_ha_tls_ca_cert`` was installed in a file that every user of the host could

@@ -225,14 +225,15 @@ _WINDOW_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {"days": (list, [])}
 _DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
-def load(path: str) -> Config:
+def load(path: str, *, strict: bool = False) -> Config:
     """Read and validate the configuration file and the password files that it names.
 
     A cluster without the key ``backups`` gets the backup host that the playbooks registered.
 
+    :param strict: also refuse control characters. That is for a new file; one of an earlier release may have them.
     :raises HaError: ``config_unreadable``, ``config_not_private``, or ``config_invalid`` with the line number.
     """
-    found = parse(read_private(path, _CREATE_HINT), path)
+    found = parse(read_private(path, _CREATE_HINT), path, strict=strict)
     clusters = tuple(
         dataclasses.replace(cluster, backups=cluster.backups or registered(os.path.dirname(path), cluster.name))
         for cluster in found.clusters
@@ -240,10 +241,11 @@ def load(path: str) -> Config:
     return dataclasses.replace(found, clusters=clusters)
 
 
-def parse(text: str, path: str = PATH) -> Config:
+def parse(text: str, path: str = PATH, *, strict: bool = True) -> Config:
     """Parse the configuration text. Raises the same errors as ``load``; none of them quotes a secret."""
     document = Document(text, path, _NEXT_STEP)
-    _refuse_control_characters(document, (), document.data)
+    if strict:
+        _refuse_control_characters(document, (), document.data)
     top = document.fields(document.data, (), _TOP_REQUIRED, _TOP_OPTIONAL)
     if not top["clusters"]:
         raise document.invalid(("clusters",), "clusters is empty: there is nothing to monitor")

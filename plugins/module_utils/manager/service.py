@@ -185,7 +185,7 @@ def main(arguments: Optional[Sequence[str]] = None, serve: Serve = start_http) -
     )
     options = parser.parse_args(arguments)
     try:
-        settings = config.load(options.config)
+        settings = config.load(options.config, strict=options.check)
         if not options.check:
             run(options.config, settings, serve)
         elif settings.https:

@@ -34,6 +34,15 @@ def test_valid_file_is_parsed() -> None:
     assert "canary" not in repr(found)
 
 
+def test_stored_file_with_a_control_character_loads_but_fails_the_check(tmp_path: Path) -> None:
+    path = tmp_path / "manager.json"
+    path.touch(0o600)
+    path.write_text(json.dumps(manager_file(clusters=[cluster_file(layout={"managers": [{"name": "ha\x1b"}]})])))
+    assert config.load(str(path)).cluster("ledger")
+    with pytest.raises(HaError, match="control character"):
+        config.load(str(path), strict=True)
+
+
 def test_preferred_zone_outranks_every_priority() -> None:
     cluster = parsed(manager_file(clusters=[cluster_file(preferred_zone="a")])).clusters[0]
     by_name = {m.name: m.priority for m in cluster.candidates}
