@@ -8,6 +8,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool impo
 from waiting import eventually
 
 UPDATE = "UPDATE app.account SET balance = balance + 1"
+SLOW_WRITE = "SELECT SLEEP(90), (SELECT 1 FROM app.account WHERE FALSE FOR UPDATE)"
+
+
+def sessions_in(server, state):
+    return [row["Id"] for row in server.sql("SHOW PROCESSLIST") if row["State"] == state]
 
 
 def test_switchover_resolves_the_deadlock_of_a_row_lock_with_read_only(lossless):
@@ -18,14 +23,25 @@ def test_switchover_resolves_the_deadlock_of_a_row_lock_with_read_only(lossless)
     s1.sql("CREATE USER teller IDENTIFIED BY 'Teller-1'", "GRANT ALL ON app.* TO teller")
     # The holder cannot be killed. It is not root, who may commit between read_only and super_read_only.
     s1.sql("CREATE USER batch IDENTIFIED BY 'Batch-12'", "GRANT SELECT, UPDATE, SYSTEM_USER ON *.* TO batch")
-    with s1.connected("batch", "Batch-12", 3306) as holder, s1.connected("teller", "Teller-1", 3306) as waiter:
+    with (
+        s1.connected("batch", "Batch-12", 3306) as holder,
+        s1.connected("teller", "Teller-1", 3306) as waiter,
+        s1.connected() as slow,
+    ):
+        # Without this, the switchover would wait for only 0.1 s, which a poll can miss.
+        delay = in_background(lambda: slow.cursor().execute(SLOW_WRITE))
+        eventually(lambda: slow.thread_id() in sessions_in(s1, "User sleep"))
         holder.begin()
         holder.cursor().execute(UPDATE)
         waiting = in_background(lambda: waiter.cursor().execute(UPDATE))
         eventually(lambda: s1.sql("SELECT 1 FROM performance_schema.data_lock_waits"))
         switchover = failover.start(mode="planned", primary="s2", block_budget=20)
-        eventually(lambda: any(row["State"] == "Waiting for global read lock" for row in s1.sql("SHOW PROCESSLIST")))
+        eventually(lambda: sessions_in(s1, "Waiting for global read lock") or switchover.poll() is not None)
+        assert switchover.poll() is None, failover.result(switchover)
         second_write = in_background(lambda: (holder.cursor().execute(UPDATE), holder.commit()))
+        eventually(lambda: holder.thread_id() in sessions_in(s1, "Waiting for global read lock"))
+        s1.sql(f"KILL QUERY {slow.thread_id()}")
+        delay.exception(timeout=30)
         report = failover.result(switchover)
         assert report.get("new_primary") == "s2", report
         assert isinstance(waiting.exception(timeout=30), pymysql.OperationalError)
