@@ -93,10 +93,10 @@ def heal_local_clients(target: Target) -> None:
 
 
 def long_transaction(target: Target) -> None:
-    """Start a client that opens a transaction, takes a write lock and never commits."""
+    """Start a client that opens a transaction, inserts a row and never commits."""
     running_pid(target)
     heal_long_transaction(target)
-    statements = f"BEGIN; SELECT COUNT(*) FROM {target.table} WHERE id = -1 FOR UPDATE; DO SLEEP(86400);"
+    statements = f"BEGIN; INSERT IGNORE INTO {target.table} (id) VALUES (-1); DO SLEEP(86400);"
     target.start_unit(
         TRANSACTION_UNIT, "sh", "-c", f'echo "{statements}" | {target.lab.config.mysql_command} --unbuffered'
     )

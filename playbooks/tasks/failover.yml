@@ -19,6 +19,8 @@
         decided_by: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_decided_by') }}"
         switchover_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout') }}"
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
+        long_writers: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_long_writers') }}"
+        warm_up_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_warm_up_timeout') }}"
         # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"
         replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"

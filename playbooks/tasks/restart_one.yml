@@ -3,12 +3,16 @@
 - name: Check that this host may go down
   ansible.builtin.import_tasks: restart_guard.yml
 
+- name: Take it out of the load balancers
+  ansible.builtin.import_tasks: restart_drain.yml
+
 - name: Install the updates, and run the operator's tasks
   ansible.builtin.include_tasks: restart_updates.yml
   when: query('lossless.mysql_ha.value', 'mysql_ha_system_updates', 'mysql_ha_restart_tasks') is any
 
-- name: Check again after those changes
-  ansible.builtin.include_tasks: restart_guard.yml
+# An update may have restarted mysqld, which ends a drain.
+- name: Drain and check again after those changes
+  ansible.builtin.include_tasks: restart_drain.yml
   when: query('lossless.mysql_ha.value', 'mysql_ha_system_updates', 'mysql_ha_restart_tasks') is any
 
 - name: Reboot the host

@@ -25,6 +25,13 @@ argument_specs:
       mysql_ha_primary:
         description: The new primary; auto selects one
         type: str
+      mysql_ha_long_writers:
+        description: What to do about long write transactions
+        type: str
+        choices:
+          - refuse
+          - wait
+          - end
   failover:
     short_description: Fail over from a failed primary
     options:
@@ -157,6 +164,9 @@ argument_specs:
     options: {}
   haproxy:
     short_description: Install or update HAProxy
+    options: {}
+  monitoring:
+    short_description: Install or update mysqld_exporter, and write the scrape configuration
     options: {}
   backup:
     short_description: Install or update the backups

@@ -114,6 +114,7 @@ class LookupModule(LookupBase):
             "lower_k": "to_remaining" if lowers_k else defaults.get("lower_k", "never"),
             "block_budget": defaults.get("block_budget", self._value("mysql_ha_block_budget")),
             "switchover_timeout": defaults.get("switchover_timeout", self._value("mysql_ha_switchover_timeout")),
+            "warm_up_timeout": defaults.get("warm_up_timeout", self._value("mysql_ha_warm_up_timeout")),
             "max_failover_lag": self._value("mysql_ha_max_failover_lag"),
             "max_write_stall": defaults.get("max_write_stall", self._value("mysql_ha_max_write_stall")),
             "innodb_cluster": is_group,

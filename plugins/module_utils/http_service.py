@@ -66,7 +66,7 @@ LogFunction = Callable[[int, str], None]
 class Request:
     """An HTTP request. ``target``: the raw path and query. ``trusted``: it arrived through the Unix socket.
 
-    ``peer``: the client's IP address, or its user on a Unix socket.
+    ``peer``: the client's IP address, or its user on a Unix socket. ``from_haproxy``: with ``http-check send-state``.
     """
 
     method: str
@@ -76,6 +76,7 @@ class Request:
     body: bytes = b""
     trusted: bool = False
     peer: str = ""
+    from_haproxy: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -208,6 +209,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             host=self.headers.get("Host", ""),
             authorization=self.headers.get("Authorization", ""),
             body=self._body(),
+            from_haproxy="X-Haproxy-Server-State" in self.headers,
             trusted=self.server.site.trusted,
             peer=self._peer(),
         )

@@ -168,6 +168,7 @@ notes:
   - "V(keeper): for the fencing agent. INSERT and UPDATE on C(lossless_ha.heartbeat), with SELECT on C(lossless_ha),
     write the heartbeat; on C(lossless_ha.rejoin) they record the result of a rejoin. REPLICATION CLIENT with SELECT on
     C(performance_schema) reads the state, the connected clients, and the status of the peers' receivers.
+    FLUSH_TABLES holds back new writes while a switchover drains the sessions.
     SERVICE_CONNECTION_ADMIN allows the admin port. CONNECTION_ADMIN keeps it connected under C(offline_mode), and kills
     application sessions (C(KILL)) when the lease has expired. Together with it, SYSTEM_VARIABLES_ADMIN sets
     C(offline_mode) and C(super_read_only) to fence a demoted primary, and is used for C(max_connections) while the

@@ -85,6 +85,20 @@ options:
         control if necessary.
     type: float
     default: 120.0
+  long_writers:
+    description:
+      - What a switchover does about write transactions and DDL statements that are older than O(block_budget).
+      - V(refuse) names them. V(wait) waits for at most O(switchover_timeout). V(end) kills their sessions, and waits as
+        long for the rollback.
+    type: str
+    choices: [refuse, wait, end]
+    default: refuse
+  warm_up_timeout:
+    description:
+      - Time limit in seconds for the target of a switchover to load the indexes that the primary has cached. Writes
+        continue meanwhile. V(0) skips that.
+    type: float
+    default: 30.0
   stall_timeout:
     description:
       - Seconds without progress after which the applier of the elected server counts as stalled. In mode
@@ -267,6 +281,8 @@ REQUEST_OPTIONS = (
     "lower_k",
     "block_budget",
     "switchover_timeout",
+    "long_writers",
+    "warm_up_timeout",
     "stall_timeout",
     "deadline",
     "lock_wait",
@@ -286,6 +302,8 @@ SPEC = dict(
     accept_data_loss={"type": "str", "default": ""},
     lower_k={"type": "str", "choices": ["never", "to_remaining"], "default": "never"},
     switchover_timeout={"type": "float", "default": 120.0},
+    long_writers={"type": "str", "choices": ["refuse", "wait", "end"], "default": "refuse"},
+    warm_up_timeout={"type": "float", "default": 30.0},
     block_budget={"type": "float", "default": 2.0},
     stall_timeout={"type": "float", "default": 10.0},
     deadline={"type": "float", "default": 1.5},

@@ -17,7 +17,7 @@ from .protected_settings import is_protected
 from .variables import task_value, validation_errors
 
 _ROLES = {
-    "database": ("server", "vip", "innodb_cluster"),
+    "database": ("server", "vip", "innodb_cluster", "exporter"),
     "control": ("replication",),
     "application": ("router", "drill"),
     "manager": ("manager", "consistency"),

@@ -99,7 +99,7 @@ _LAYOUT = Record(
 CLUSTER = Record(
     {
         **_keys("cooldown max_failover_lag max_write_stall survey_every", or_off(duration)),
-        **_keys("failure_timeout stall_timeout switchover_timeout block_budget", duration),
+        **_keys("failure_timeout stall_timeout switchover_timeout warm_up_timeout block_budget", duration),
         **_keys("effect_deadline throttle_lag wake_after", duration),
         **_keys("automatic rejoin dry_run innodb_cluster", values.yes_no),
         **_keys("name user", _NAME),

@@ -272,6 +272,19 @@ variables:
       type: seconds
       default: 2.0
       description: How long a switchover may block writes.
+    mysql_ha_long_writers:
+      type: choice
+      choices: [refuse, wait, end]
+      default: refuse
+      description: What a semi-sync switchover does about [long write transactions](maintenance.md#long-write-transactions).
+    mysql_ha_warm_up_timeout:
+      type: duration
+      default: 30.0
+      description: How long its target may take to warm its buffer pool; 0 skips that.
+    mysql_ha_drain_timeout:
+      type: duration
+      default: 300.0
+      description: How long a semi-sync replica [waits for its readers](maintenance.md#draining-a-replica) before a restart; 0 skips that.
 
   applications:
     mysql_ha_databases:
@@ -357,6 +370,14 @@ variables:
       type: port
       default: 5001
       description: Reader endpoint.
+    mysql_ha_connection_sharing:
+      type: yes_no
+      default: false
+      description: Keep idle connections open in [MySQL Router](../roles/router/README.md#connection-sharing). With semi-sync, this deploys it.
+    mysql_ha_exporter_port:
+      type: port_or_off
+      default: 0
+      description: The port of [mysqld_exporter](monitoring.md#mysqld_exporter) on the database hosts, usually 9104; 0 for none.
     mysql_ha_vip_addresses:
       type: virtual_addresses
       default: []
@@ -841,6 +862,7 @@ role_variables:
   haproxy_dead_peer_timeout: {type: whole_seconds}
   haproxy_max_replica_lag: {type: duration}
   haproxy_verify_timeout: {type: whole_seconds}
+  haproxy_wait_for_primary: {type: duration}
   innodb_cluster_cooldown: {type: duration}
   innodb_cluster_max_lag: {type: duration}
   manager_start_timeout: {type: whole_seconds}
@@ -903,6 +925,7 @@ playbooks:
     ignores: [mysql_ha_new, mysql_ha_first_primary]
     survey:
       mysql_ha_primary: The new primary; auto selects one
+      mysql_ha_long_writers: What to do about long write transactions
   failover:
     description: Fail over from a failed primary
     guarded: true
@@ -976,6 +999,8 @@ playbooks:
     description: Install or update the manager
   haproxy:
     description: Install or update HAProxy
+  monitoring:
+    description: Install or update mysqld_exporter, and write the scrape configuration
   backup:
     description: Install or update the backups
   point_in_time:

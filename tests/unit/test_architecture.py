@@ -72,13 +72,14 @@ PACKAGES: dict[str, frozenset[str]] = {
     "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog", "host"},
     "certificates": _READING | {"config_file", "durable_file"} | _HOUSEKEEPING,
     "flow_control": frozenset({"base", "server", "atomic_json"}),
+    "drain": frozenset({"base", "server"}),
     "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone", "durable_file"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"} | _HOUSEKEEPING,
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
-    | {"durable_file", "relay_log_report", "flow_control"}
+    | {"durable_file", "relay_log_report", "flow_control", "drain"}
     | _HOUSEKEEPING,
     "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},
@@ -174,6 +175,10 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 # Functions that may sleep: (file, function): what they wait for. INJECTED: sleep is only a parameter's default.
 INJECTED = "injected, so that tests do not wait"
 MAY_SLEEP = {
+    ("plugins/module_utils/drain/primary.py", "__init__"): "the sessions of single requests to end",
+    ("plugins/module_utils/drain/primary.py", "_end_sessions"): "transactions to advance",
+    ("plugins/module_utils/keeper/drain_replica.py", "_run"): "the load balancers' health checks",
+    ("plugins/module_utils/failover/effects.py", "pause"): "a keeper's reply",
     ("plugins/module_utils/keeper/heartbeat.py", "run"): "the next poll of the local server",
     ("plugins/module_utils/server/deadline.py", "__init__"): "anything: use Deadline",
     ("plugins/module_utils/backup/repository_reader.py", "read_after_transfer"): "the ownership transfer",

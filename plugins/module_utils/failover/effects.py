@@ -9,6 +9,7 @@ No decisions are made here.
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import dataclasses
 import functools
 import time
@@ -18,7 +19,17 @@ from ..errors import HaError, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
 from ..replication import facts, receivers, repoint, semi_sync
-from ..server import applier, client_sessions, dump_threads, event_states, read_only_deadlock, schema, xa
+from ..server import (
+    applier,
+    cached_indexes,
+    client_sessions,
+    dump_threads,
+    event_states,
+    keeper_requests,
+    read_only_deadlock,
+    schema,
+    xa,
+)
 from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.acknowledgers import DumpThread
@@ -166,9 +177,30 @@ class LiveEffects:
             self.keep_locks()
             time.sleep(min(left, KEEP_EVERY))
 
+    def pause(self, seconds: float) -> None:
+        """Sleep between two polls, without the round trip that ``wait`` needs."""
+        time.sleep(seconds)
+
     def blockers(self, name: str, older_than: float) -> list[dict[str, Any]]:
         """Return the application transactions that have been open for more than ``older_than`` seconds."""
         return client_sessions.long_transactions(self._session(name), max(int(older_than), 1), within=self._deadline)
+
+    def long_writers(self, name: str, older_than: float) -> list[dict[str, Any]]:
+        """Return those of the ``blockers`` that write, and long DDL statements."""
+        return client_sessions.long_writers(self._session(name), max(int(older_than), 1), within=self._deadline)
+
+    def cached_indexes(self, name: str) -> list[dict[str, Any]]:
+        """Return the indexes in the buffer pool. Uses a separate connection, like ``applier_activity``."""
+        with contextlib.closing(self._extra_session(name)) as session:
+            return cached_indexes.read_cached(session, within=WORK_SECONDS)
+
+    def ask_keeper(self, name: str, request: Optional[keeper_requests.Message]) -> None:
+        """Replace or withdraw the request to a server's keeper. It ends with this run's connection."""
+        keeper_requests.send(self._session(name), request, within=self._deadline)
+
+    def keeper_reply(self, name: str) -> Optional[keeper_requests.Message]:
+        """Return the last reply of a server's keeper; None if no keeper takes requests."""
+        return keeper_requests.read_reply(self._session(name), within=self._deadline)
 
     def log_waits(self, name: str) -> bool:
         """Return whether the server cannot finish any commit because its disk is full."""

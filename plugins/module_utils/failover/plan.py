@@ -35,6 +35,7 @@ from . import stalled_replicas
 PLANNED, EMERGENCY = "planned", "emergency"
 AUTO = "auto"
 NEVER, TO_REMAINING = "never", "to_remaining"
+REFUSE_FOR_WRITERS, WAIT_FOR_WRITERS, END_WRITERS = "refuse", "wait", "end"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -48,6 +49,8 @@ class Request:
       does.
     * ``block_budget``: how long a switchover may block writes.
     * ``switchover_timeout``: how long its target may take to catch up before that.
+    * ``long_writers``: what it does about write transactions that are older than ``block_budget``.
+    * ``warm_up_timeout``: how long its target may take to load the primary's cached indexes.
     * ``stall_timeout``: how long the applier of the elected server may make no progress.
     * ``never``: members that are promoted only when requested by name.
     * ``quiet``: received-heartbeat counts, by server_uuid, of the semi-sync replicas that the manager has already seen
@@ -81,6 +84,8 @@ class Request:
     switchover_timeout: float = 120.0
     replace_primary: str = ""
     unfit: tuple[str, ...] = ()
+    long_writers: str = REFUSE_FOR_WRITERS
+    warm_up_timeout: float = 30.0
 
     def replaces(self, primary: Optional[str]) -> bool:
         """Return whether this primary is to be replaced whatever its state."""
@@ -891,6 +896,14 @@ def check_accounts(start: Start, locked: Mapping[str, str], ahead: Sequence[str]
     return make_refusal(make_reason("replication_account_locked", message, hint, accounts=list(locked.values())))
 
 
+def describe_writers(writers: Sequence[Mapping[str, Any]]) -> str:
+    def describe(each: Mapping[str, Any]) -> str:
+        rows = "" if each.get("rows_modified") is None else f", {each['rows_modified']} rows changed"
+        return f"{each.get('user')}@{each.get('host')} (session {each['thread']}, {each['seconds']} s{rows})"
+
+    return ", ".join(map(describe, writers))
+
+
 def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]]) -> Optional[Refusal]:
     """Refuse a switchover, before any change, if long transactions would delay blocking writes. List them."""
     if not blockers:
@@ -898,8 +911,10 @@ def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]])
     return make_refusal(
         make_reason(
             "long_transactions",
-            f"{len(blockers)} transactions on {start.old_primary} have been open for longer than writes may be blocked",
-            "Wait for them to finish or KILL them, then run again. If the primary cannot commit them, run"
+            f"write transactions on {start.old_primary} have been open for longer than writes may be blocked:"
+            f" {describe_writers(blockers)}",
+            "Run again with -e mysql_ha_long_writers=wait (mysql-ha switchover --long-writers wait), or with end"
+            " instead of wait to roll them back. If the primary cannot commit them, run"
             f" {replace_command(start.old_primary)}.",
             transactions=[dict(b) for b in blockers],
         )

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from typing import Any, Mapping, Optional, Sequence
+from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError, combine_errors
 from ..gtid import GtidSet
@@ -19,10 +19,9 @@ from ..server.locks import CAUGHT_UP
 from ..server.session import StatementFailed
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
-from ..topology.primary_watch import primary_lost
 from ..topology.proof import Proof
 from ..topology.semi_sync_report import SemiSyncReport
-from . import plan
+from . import applications, plan
 from .current_run import Run, require_k_replicas
 from .plan import Elected, Start
 from .report import Report
@@ -33,7 +32,7 @@ a second and blocks all reads of global variables. The keeper there, which polls
 server is read-only, or it keeps the VIP for that long.
 """
 SETTLE_SECONDS = 3.0
-"""Seconds for which a target that is within ``block_budget`` may try to get closer, and a long transaction may end."""
+"""Seconds for which a target that is within ``block_budget`` may try to get closer."""
 _RECHECK_SECONDS = 0.25
 
 
@@ -44,23 +43,29 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         evidence says.
     """
     cut_off = run.request.replaces(start.old_primary)
-    refusal = plan.check_long_transactions(start, (_end_orphans if cut_off else _long_transactions)(run, start))
-    if refusal:
+    if refusal := applications.handle_long_writers(run, start):
         run.refuse(refusal)
     states = observation.states
     target = states[start.target]
     ahead = plan_repointing(run, start, observation)
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
     moved: Sequence[str] = ()
-    blocked = False
+    blocked = drains = False
     try:
         with run.phase("prepare"):
             run.unblock_appliers(state for name, state in states.items() if name != start.old_primary)
+            if not cut_off:
+                applications.warm_up(run, start)
             # The long wait comes first: a replica behind the target acknowledges nothing to the primary.
             _tell_flow_control(run, start, target.server_uuid)
             _catch_up(run, start, run.request.switchover_timeout)
             if states[start.old_primary].host_report and not cut_off:
                 _wait_for_event_records(run, start)
+            if not cut_off:
+                # One may have begun during those waits.
+                if refusal := applications.handle_long_writers(run, start):
+                    raise refusal.as_error()
+                drains = applications.prepare_drain(run, start)
             run.effects.rotate_binlog(start.target)
             _wait_for_receivers(run, start, ahead)
             moved = ahead
@@ -70,6 +75,8 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
             _catch_up(run, start, SETTLE_SECONDS)
             _tell_flow_control(run, start, CAUGHT_UP)
         with run.phase("block"):
+            if drains:
+                applications.drain(run, start)
             run.effects.keep_locks()
             blocked = True
             run.effects.close_writes(start.old_primary, run.request.block_budget)
@@ -103,35 +110,6 @@ def plan_repointing(run: Run, start: Start, observation: Observation) -> tuple[s
     return ahead
 
 
-def _long_transactions(run: Run, start: Start) -> list[dict[str, Any]]:
-    """Return the old transactions that do not end soon. At full load, a short one can queue for seconds for its row."""
-    found = run.effects.blockers(start.old_primary, run.request.block_budget)
-    until = run.effects.clock() + SETTLE_SECONDS
-    while found and run.effects.clock() < until:
-        run.effects.wait(_RECHECK_SECONDS)
-        threads = {each["thread"] for each in found}
-        again = run.effects.blockers(start.old_primary, run.request.block_budget)
-        found = [each for each in again if each["thread"] in threads]
-    return found
-
-
-def _end_orphans(run: Run, start: Start) -> list[dict[str, Any]]:
-    """End the old transactions that wait for clients which are cut off. Return the old ones that are changing rows."""
-    ended: set[int] = set()
-    while True:
-        found = run.effects.blockers(start.old_primary, run.request.block_budget)
-        working = [each for each in found if not each["idle"] and each["rows_modified"] and each["thread"] not in ended]
-        orphans = {each["thread"] for each in found if each["idle"]} - ended
-        if working or not orphans:
-            break
-        for thread in sorted(orphans):
-            run.effects.end_session(start.old_primary, thread)
-        ended |= orphans
-    if ended:
-        run.report.notes.append(f"{start.old_primary}: killed {len(ended)} sessions with idle transactions")
-    return working
-
-
 def _wait_for_event_records(run: Run, start: Start) -> None:
     """Give the primary's keeper time to record an event that was just altered. One that it misses is reported."""
     until = run.effects.clock() + SETTLE_SECONDS
@@ -160,17 +138,13 @@ def _executed(run: Run, start: Start) -> GtidSet:
 
     :raises HaError: ``primary_lost``.
     """
-    try:
+    with applications.watching_primary(start):
         return run.effects.executed(start.old_primary)
-    except HaError as error:
-        raise primary_lost(start.old_primary, error.message) from error
 
 
 def _tell_flow_control(run: Run, start: Start, request: str) -> None:
-    try:
+    with applications.watching_primary(start):
         run.effects.tell_flow_control(start.old_primary, request)
-    except HaError as error:
-        raise primary_lost(start.old_primary, error.message) from error
 
 
 def _catch_up(run: Run, start: Start, timeout: float) -> None:
@@ -334,6 +308,8 @@ def _roll_back(
     :returns: the steps that failed. If there are any, the failover journal stays open and the next run retries them.
     """
     failures = _reopen_old_primary(run, start.old_primary) if blocked else []
+    if blocked and not failures:
+        applications.admit_clients(run, start)
     failures += _repoint_back(run, start.old_primary, [states[n] for n in ahead])
     if failures:
         run.journal.write("not undone", notes=run.report.notes)

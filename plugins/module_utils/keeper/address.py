@@ -42,6 +42,11 @@ class Vip:
     def cidr(self) -> str:
         return f"{self.address}/{self.prefix}"
 
+    @property
+    def socket_filter(self) -> str:
+        """Return the address for ``ss``, which would read the end of a bare IPv6 address as a port."""
+        return f"[{self.address}]" if self.address.version == 6 else str(self.address)
+
     def __str__(self) -> str:
         return str(self.address)
 
@@ -308,7 +313,7 @@ def end_connections(vip: Vip, *, within: float = 0.3) -> bool:
 
     :returns: whether ``ss --kill`` succeeded. This is best effort; the VIP is removed in any case.
     """
-    return commands.run(["ss", "--kill", "--no-header", "--tcp", "src", str(vip.address)], timeout=within).rc == 0
+    return commands.run(["ss", "--kill", "--no-header", "--tcp", "src", vip.socket_filter], timeout=within).rc == 0
 
 
 def _remove(interface: str, assigned: Assigned) -> None:

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 from typing import Any, Mapping, Optional
 
 from ..config_file import NUMBER, Document, Kind, read_private
@@ -46,6 +47,10 @@ class Config:
     hook: Optional[Hook] = None
     max_failover_lag: float = DEFAULT_LIMIT
     mysql_port: int = 3306
+
+    @property
+    def run_directory(self) -> str:
+        return os.path.dirname(self.status_file)
 
     @property
     def login(self) -> Login:

@@ -160,6 +160,19 @@ def decide(facts: Facts, timing: lease.Timing) -> Decision:
     return _end_sessions(facts, claim, seen)
 
 
+def failover_has_begun(facts: Facts) -> bool:
+    """Return whether a peer has a newer term, or so many receivers have left this server as a failover stops."""
+    seen, count = facts.local.seen, len(facts.acknowledgers)
+    if seen is None:
+        return False
+    left = sum(
+        each.receiver == OFF or each.source_uuid not in ("", seen.server_uuid)
+        for each in facts.reported
+        if each.server_uuid in facts.acknowledgers
+    )
+    return bool(_demoted_by(facts, seen) or (left and seen.k and left >= durability.freeze_required(count, seen.k)))
+
+
 def _decide_for_replica(
     facts: Facts, claim: lease.Claim, seen: lease.LocalStatus, newer: Optional[PeerReport]
 ) -> Decision:

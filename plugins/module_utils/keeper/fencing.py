@@ -24,6 +24,8 @@ from .heartbeat import Clock, Open, SharedState, Worker, read_local_status
 from .restart import Restart
 
 POLL_EVERY = 1.0
+FIRST_POLLS_EVERY = 0.1
+"""In the first second without a lease, suspended connections wait for the result."""
 END_AGAIN_AFTER = 0.2
 FENCE_AGAIN_AFTER = 2.0
 KEEPALIVE_EVERY = 5.0
@@ -383,7 +385,7 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
 
 
 class PeerPoller(threading.Thread):
-    """Polls all peers in parallel, at most once a second, and only while there is no lease."""
+    """Polls all peers in parallel, only while there is no lease."""
 
     def __init__(
         self, fencing_state: FencingState, login: Callable[[], Login], clock: Clock, *, deadline: float
@@ -397,6 +399,7 @@ class PeerPoller(threading.Thread):
         self._peers: dict[Member, Peer] = {}
 
     def run(self) -> None:
+        period, since = -1, 0.0
         while not self.fencing_state.stopped:
             question = self.fencing_state.wait_for_question(KEEPALIVE_EVERY)
             if question is None:
@@ -404,8 +407,11 @@ class PeerPoller(threading.Thread):
                 continue
             generation, members = question
             started = self._clock()
+            if generation != period:
+                period, since = generation, started
             self.ask(generation, members)
-            self.fencing_state.wait_for_other(question, started + POLL_EVERY - self._clock())
+            interval = FIRST_POLLS_EVERY if started - since < POLL_EVERY else POLL_EVERY
+            self.fencing_state.wait_for_other(question, started + interval - self._clock())
 
     def ask(self, generation: int, members: tuple[Member, ...]) -> None:
         """Query each peer once. Reports are stored as they arrive; a slow peer is not waited for."""

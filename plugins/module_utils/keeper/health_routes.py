@@ -52,7 +52,9 @@ def answer(request: Request, status: Status, now: float) -> Reply:
         "reason": check.text,
         "reason_code": check.code,
     }
-    reply = as_json(body, 200 if check.passed else 503)
+    # The role's HAProxy accepts 423, because a failed check would make it close the suspended connections.
+    suspended = request.from_haproxy and path in _PRIMARY and now < (status.get("suspended_until") or 0.0)
+    reply = as_json(body, 200 if check.passed else 423 if suspended else 503)
     return dataclasses.replace(reply, body=b"") if request.method == "OPTIONS" else reply
 
 

@@ -84,6 +84,11 @@ class Timing:
         return self.lease + 1.0 + KERNEL_LATENESS
 
     @property
+    def suspension(self) -> float:
+        """Return for how long connections are suspended after the lease, before they are reset."""
+        return min(2 * self.heartbeat_interval, 1.0)
+
+    @property
     def commit_margin(self) -> float:
         """Return how long a heartbeat's commit may take, so that one late heartbeat still does not end the lease."""
         return self.lease - 2 * self.heartbeat_interval - self.tick

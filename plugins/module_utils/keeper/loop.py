@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from typing import Any, Callable, Optional, Protocol, Sequence
+from typing import Any, Callable, Optional, Protocol, Sequence, Union
 
 from ..errors import HaError
 from ..service_log import ERROR, INFO, WARNING
@@ -22,6 +22,7 @@ from .port_lease import PortLease
 from .replica import ReplicaMonitor
 from .replica_poller import QuorumState
 from .self_check import SelfCheck
+from .suspension import RESTART_SECONDS, Suspension
 
 ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 60.0)
 """Seconds after acquiring a VIP at which it is announced, so that a lost frame leaves no stale neighbour cache."""
@@ -55,6 +56,10 @@ class Kernel(Protocol):
     def absent(self, vip: Vip) -> bool: ...
 
     def has(self, vip: Vip) -> bool: ...
+
+    def suspend(self, vip: Vip) -> None: ...
+
+    def resume(self, vip: Vip, *, reset: bool = False) -> None: ...
 
 
 class Link(Protocol):
@@ -101,6 +106,8 @@ class ManagedVip:
     def __init__(self, vip: Vip) -> None:
         self.vip = vip
         self.state = lease.AddressState()
+        self.suspended = False
+        """It is not held, and its connections have not been reset."""
         self.since = 0.0
         self.changed_because = "starting"
         self.changed_text = "the keeper is starting"
@@ -150,6 +157,7 @@ class Loop:
         self._decision = fence_plan.Decision(fence_plan.NOTHING, "starting", "the keeper is starting")
         self._decided_at = 0.0
         self._stopping = False
+        self._suspension = Suspension()
         self._standing: Optional[tuple[str, str]] = None
         self._trouble: tuple[str, ...] = ()
         self._published_at = -math.inf
@@ -158,8 +166,13 @@ class Loop:
         self.idle_until = -math.inf
         """Until then, a step would do nothing unless the process was woken. The caller may skip those ticks."""
 
-    def begin(self) -> None:
-        """Remove any VIP left from an earlier run, because no known lease covers it."""
+    def begin(self, inherited: Optional[Suspension] = None) -> None:
+        """Take over the suspended connections of a restart. Remove any other VIP, because no known lease covers it."""
+        if inherited is not None:
+            self._suspension = inherited
+            for endpoint in self._endpoints():
+                endpoint.suspended = True
+            return
         for watched in self.watched:
             if self._env.kernel.absent(watched.vip):
                 self._env.log(WARNING, f"{watched.vip} was on {watched.vip.interface} at start: removed")
@@ -176,21 +189,48 @@ class Loop:
         self.idle_until = self._idle_until(facts)
         return self._next(now)
 
-    def end(self) -> None:
-        """Release the VIPs and close the write port."""
+    def end(self, *, restarting: bool = False) -> Optional[Suspension]:
+        """Release the VIPs and close the write port. Return the suspension, if connections wait for a successor."""
+        facts = self._facts()
+        hands_over = restarting and self._lease_until(facts) is not None and not self._is_suspended()
+        until = facts.now + RESTART_SECONDS if hands_over else -math.inf
+        self._suspension = dataclasses.replace(self._suspension, until=until)
         self._stopping = True
         self._local_state.order(None)
         self._apply()
+        return self._suspension if {each.suspended for each in self._endpoints()} == {True} else None
+
+    def _endpoints(self) -> list[Union[ManagedVip, PortLease]]:
+        return [*self.watched, *([self._routing.write_port] if self._routing.write_port else [])]
+
+    def _is_suspended(self) -> bool:
+        return any(each.suspended for each in self._endpoints())
+
+    def _suspension_left(self) -> float:
+        """Return for how long connections may be kept without a lease. Once that is 0, only a lease changes it."""
+        facts = self._fence_facts(self._facts())
+        left = 0.0 if fence_plan.failover_has_begun(facts) else self._suspension.seconds_left(facts.local, self._timing)
+        if not left:
+            self._suspension = Suspension()
+        return left
+
+    def _fence_facts(self, facts: lease.Facts) -> fence_plan.Facts:
+        peers = self._fencing_state
+        if peers is None:
+            return fence_plan.Facts(facts)
+        return fence_plan.Facts(facts, self._tenure, peers.acknowledgers(), peers.reported())
 
     def _apply(self) -> float:
         """Bring the write port, the VIPs, the hook and the fence in line with the lease. Return the time."""
         port, hook = self._routing.write_port, self._routing.hook
         if port is not None:
-            port.act(self._facts)
+            port.act(self._facts, self._suspension_left)
         for watched in self.watched:
             self._act(watched)
         facts = self._facts()
         until = self._lease_until(facts)
+        if until is not None and facts.seen is not None and not self._is_suspended():
+            self._suspension = Suspension(until + self._timing.suspension, facts.seen.server_uuid, facts.seen.term)
         if hook is not None:
             hook.order(None if until is None or facts.seen is None else facts.seen.term, until or -math.inf)
         self._fence(facts)
@@ -232,9 +272,9 @@ class Loop:
         if fencing_state is None:
             return
         self._tenure = fence_plan.tenure(facts, self._timing, self._tenure)
-        decision = fence_plan.decide(
-            fence_plan.Facts(facts, self._tenure, fencing_state.acknowledgers(), fencing_state.reported()), self._timing
-        )
+        decision = fence_plan.decide(self._fence_facts(facts), self._timing)
+        if decision.action == fence_plan.END_SESSIONS and self._is_suspended():
+            decision = dataclasses.replace(decision, action=fence_plan.ASK_PEERS)
         done = fencing_state.done()
         fencing_state.order(decision)
         before, self._decision = self._decision, decision
@@ -313,6 +353,8 @@ class Loop:
         decision = lease.decide(facts, watched.state, self._timing, probe_first=not watched.vip.routed)
         self._log_conflict(watched, decision)
         if decision.action == lease.RELEASE:
+            self._stop_serving(watched, decision)
+        elif watched.suspended and not self._suspension_left():
             self._release(watched, decision)
         elif decision.action == lease.NOTHING:
             watched.update(probe=None, conflict_since=None)
@@ -358,6 +400,9 @@ class Loop:
             watched.update(held=True, renewed_from=evidence_at)
             self._env.kernel.present(watched.vip, lifetime)
             watched.expires_at = now + lifetime
+            if watched.suspended:
+                self._env.kernel.resume(watched.vip)
+                watched.suspended = False
         except HaError as error:
             self._failed(watched, _ASSIGN, error, facts.now)
             if taking:
@@ -371,7 +416,7 @@ class Loop:
         # This process may have been stopped between the decision and the call.
         again = lease.decide(self._facts(), watched.state, self._timing)
         if again.action == lease.RELEASE:
-            self._release(watched, again)
+            self._stop_serving(watched, again)
 
     def _on_acquired(self, watched: ManagedVip, decision: lease.Decision) -> None:
         now = self._env.clock()
@@ -393,14 +438,33 @@ class Loop:
         self._changed(watched, decision)
         self._env.log(WARNING, f"{watched.vip} is missing: {decision.text}; taking it again")
 
+    def _stop_serving(self, watched: ManagedVip, decision: lease.Decision) -> None:
+        """Suspend the VIP if that is allowed and works; otherwise release it."""
+        if decision.code != "rival" and _REMOVE not in watched.errors and self._suspension_left():
+            try:
+                self._env.kernel.suspend(watched.vip)
+            except HaError as error:
+                self._env.log(WARNING, f"{watched.vip}: cannot suspend its connections: {error.message}")
+            else:
+                watched.suspended = True
+                self._on_lost(watched, decision, "suspended")
+                return
+        self._release(watched, decision)
+
     def _release(self, watched: ManagedVip, decision: lease.Decision) -> None:
         try:
             self._env.kernel.absent(watched.vip)
+            if watched.suspended:
+                self._env.kernel.resume(watched.vip, reset=True)
+                watched.suspended = False
         except HaError as error:
             # It stays ``held``, so the next tick retries. Its kernel lifetime keeps running out meanwhile.
             self._failed(watched, _REMOVE, error, self._env.clock())
             return
         self._resolved(watched, _REMOVE)
+        self._on_lost(watched, decision, "released")
+
+    def _on_lost(self, watched: ManagedVip, decision: lease.Decision, what: str) -> None:
         watched.update(held=False, probe=None, rival_at=None, rival="", conflict_since=None)
         watched.announcements_due = []
         self._env.link(watched.vip).close()
@@ -408,7 +472,7 @@ class Loop:
         self._changed(watched, decision)
         self._env.log(
             INFO if decision.code == "stopping" else WARNING,
-            f"{watched.vip} released on {watched.vip.interface}: {decision.text}",
+            f"{watched.vip} {what} on {watched.vip.interface}: {decision.text}",
         )
 
     def _changed(self, watched: ManagedVip, decision: lease.Decision) -> None:
@@ -494,6 +558,7 @@ class Loop:
             "server_uuid": seen.server_uuid if seen else None,
             "standing": claim.standing,
             "started_at": round(self._started_at, 3),
+            "suspended_until": max(self._suspension.until, 0.0) if self._is_suspended() else None,
             "term": seen.term if seen else None,
             "trouble": list(self._trouble),
             "updated_at": round(self._env.wall(), 3),
@@ -547,6 +612,7 @@ class Loop:
         """Return when the next decision can differ, or an action is due, given the facts at the start of this step."""
         leased, port = self._lease_until(facts) is not None, self._routing.write_port
         settled = all(each.state.held == leased and not each.errors for each in self.watched)
+        settled = settled and not self._is_suspended()
         if not settled or (port and not port.is_settled(leased)) or self._decision.action != fence_plan.NOTHING:
             return -math.inf
         announcements = [at for each in self.watched for at in each.announcements_due[:1]]

@@ -26,6 +26,8 @@ class Firewall(Protocol):
 
     def close(self) -> None: ...
 
+    def suspend(self, seconds: float) -> None: ...
+
     def reset_connections(self) -> None: ...
 
 
@@ -41,6 +43,8 @@ class PortLease:
         self._log = log
         self._state = lease.AddressState()
         self._prepared = self._reset_due = False
+        self.suspended = False
+        """The port is closed, and its connections have not been reset."""
         self._retry_at = -math.inf
         self._since = 0.0
         self._reason = lease.Decision(lease.NOTHING, "starting", "the keeper is starting")
@@ -55,13 +59,15 @@ class PortLease:
         """Return whether the port is as the lease requires, with nothing to retry."""
         return self._prepared and not self._error and self._state.held == leased
 
-    def act(self, read_facts: Callable[[], lease.Facts]) -> None:
-        """Open, renew or close the port, on the facts of this instant."""
+    def act(self, read_facts: Callable[[], lease.Facts], suspension_left: Callable[[], float]) -> None:
+        """Open, renew, suspend or close the port, on the facts of this instant."""
         facts = read_facts()
         decision = lease.decide(facts, self._state, self._timing, probe_first=False)
         try:
             if decision.action == lease.RELEASE:
-                self._close(decision)
+                self._close(decision, suspension_left())
+            elif self.suspended and not suspension_left():
+                self._close(decision, 0.0)
             elif facts.now < self._retry_at:
                 return
             elif not self._prepared:
@@ -71,7 +77,7 @@ class PortLease:
                 # This process may have been stopped between the decision and the call.
                 again = lease.decide(read_facts(), self._state, self._timing, probe_first=False)
                 if again.action == lease.RELEASE:
-                    self._close(again)
+                    self._close(again, suspension_left())
         except HaError as error:
             self._retry_at = facts.now + RETRY_AFTER
             self._report(error)
@@ -88,9 +94,10 @@ class PortLease:
 
     def _prepare(self) -> None:
         """Close what an earlier keeper left open. On a replica this also shows that the port could be opened."""
-        self._firewall.close()
+        if not self.suspended:
+            self._firewall.close()
         self._firewall.reserve()
-        self._prepared = self._reset_due = True
+        self._prepared, self._reset_due = True, not self.suspended
         self._error = ""
 
     def _open(self, decision: lease.Decision, facts: lease.Facts) -> None:
@@ -102,15 +109,20 @@ class PortLease:
         self._state = lease.AddressState(held=True, renewed_from=self._state.renewed_from)
         self._firewall.open(evidence_at + self._timing.lease - facts.now)
         self._state = lease.AddressState(held=True, renewed_from=evidence_at)
-        self._error = ""
+        self._error, self.suspended = "", False
         if not was_open:
             self._changed(decision, INFO, "opened")
 
-    def _close(self, decision: lease.Decision) -> None:
-        self._firewall.close()
+    def _close(self, decision: lease.Decision, suspension: float) -> None:
+        if suspension:
+            self._firewall.suspend(suspension)
+        else:
+            self._firewall.close()
         self._state = lease.AddressState()
-        self._reset_due, self._error = True, ""
-        self._changed(decision, INFO if decision.code == "stopping" else WARNING, "closed")
+        self.suspended, self._reset_due, self._error = bool(suspension), not suspension, ""
+        self._changed(
+            decision, INFO if decision.code == "stopping" else WARNING, "suspended" if suspension else "closed"
+        )
 
     def _changed(self, decision: lease.Decision, priority: int, what: str) -> None:
         self._since, self._reason = self._wall(), decision

@@ -19,6 +19,9 @@ TABLE = "inet lossless_mysql_ha"
 LEASE_SETS = ("lease_a", "lease_b")
 """Renewals alternate between two sets: a lookup can miss an element while a transaction replaces it."""
 
+SUSPENDED = "suspended"
+"""While the port is in this set, its clients' packets are dropped after the lease. Otherwise they get a reset."""
+
 
 @dataclasses.dataclass(frozen=True)
 class WritePort:
@@ -31,17 +34,21 @@ class WritePort:
         return f"write port {self.number}"
 
 
-def open_script(port: WritePort, renewal: int, seconds: float) -> str:
+def open_script(port: WritePort, renewal: int, seconds: float, suspension: float = 0.0) -> str:
     """Return the transaction that opens the port for ``seconds``. It also restores rules that were flushed."""
     name = LEASE_SETS[renewal % len(LEASE_SETS)]
+    return _script(port, *_replace(SUSPENDED, port, seconds + suspension), *_replace(name, port, seconds))
+
+
+def close_script(port: WritePort, suspension: float = 0.0) -> str:
+    """Return the transaction that closes the port. The rules stay, so that resets still reach the clients."""
+    return _script(port, *(f"flush set {TABLE} {name}" for name in LEASE_SETS), *_replace(SUSPENDED, port, suspension))
+
+
+def _replace(name: str, port: WritePort, seconds: float) -> tuple[str, str]:
     # A timeout of 0 would mean no timeout.
     element = f"{port.number} timeout {max(int(seconds * 1000), 1)}ms"
-    return _script(port, f"flush set {TABLE} {name}", f"add element {TABLE} {name} {{ {element} }}")
-
-
-def close_script(port: WritePort) -> str:
-    """Return the transaction that closes the port. The rules stay, so that resets still reach the clients."""
-    return _script(port, *(f"flush set {TABLE} {name}" for name in LEASE_SETS))
+    return f"flush set {TABLE} {name}", f"add element {TABLE} {name} {{ {element} }}"
 
 
 def remove_script() -> str:
@@ -51,7 +58,7 @@ def remove_script() -> str:
 
 def _script(port: WritePort, *commands: str) -> str:
     lines = [f"add table {TABLE}"]
-    lines += [f"add set {TABLE} {name} {{ type inet_service; flags timeout; }}" for name in LEASE_SETS]
+    lines += [f"add set {TABLE} {name} {{ type inet_service; flags timeout; }}" for name in (*LEASE_SETS, SUSPENDED)]
     for name, hook, rules in _chains(port):
         lines.append(f"add chain {TABLE} {name}" + (f" {{ {hook}; }}" if hook else ""))
         lines.append(f"flush chain {TABLE} {name}")
@@ -66,7 +73,17 @@ def _chains(port: WritePort) -> list[tuple[str, str, list[str]]]:
     set_zone = f"ct original zone set {public}"
     arriving = [f"tcp dport {public} fib daddr type local jump to_mysqld", *_path_mtu_rules(port, set_zone)]
     return [
-        ("to_mysqld", "", [f"{_expired('dport')} return", f"{set_zone} tcp dport set {mysql}"]),
+        # A client's reset is not retransmitted, so it must reach mysqld.
+        (
+            "without_lease",
+            "",
+            [
+                f"tcp dport != @{SUSPENDED} return",
+                f"tcp flags & rst == rst {set_zone} tcp dport set {mysql} return",
+                "tcp flags & syn == 0 drop",
+            ],
+        ),
+        ("to_mysqld", "", [f"{_expired('dport')} goto without_lease", f"{set_zone} tcp dport set {mysql}"]),
         # After the lease, only a reset reaches the client.
         ("to_client", "", [f"tcp sport set {public}", "tcp flags & rst == rst return", f"{_expired('sport')} drop"]),
         ("remote_clients", "type filter hook prerouting priority -250", arriving),

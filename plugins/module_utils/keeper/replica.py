@@ -5,16 +5,20 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 from typing import Any, Callable, Optional
 
 from ..errors import HaError
 from ..server import schema
 from ..server.session import Session
 from ..server.state import OFF, ON, VERIFIED
+from . import status as status_file
 from .heartbeat import Clock, LocalState, Open, Worker
 
 POLL_EVERY = 0.5
 QUERY_TIMEOUT = 2.0
+DRAINING = "draining.json"
+"""The file that ``drain_replica`` writes beside the status file."""
 
 RECONNECT_GRACE = 10.0
 """Seconds of lag up to which a replica that has lost its source still serves. That bridges a failover. Later it may be
@@ -58,6 +62,7 @@ class Sample:
     heartbeat_age: Optional[float] = None
     uptime: float = 0.0
     differs: bool = False
+    draining: bool = False
 
 
 def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
@@ -70,6 +75,7 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
         (not sample.read_only, "writable", "it is not read-only"),
         (sample.offline, "offline", "it is in offline_mode"),
         (sample.out_of_service, "out_of_service", "an operator took it out of service"),
+        (sample.draining, "draining", "it is about to be restarted"),
         (sample.rejoin not in ("", VERIFIED), "unverified", f"its rejoin is not verified ({sample.rejoin})"),
         (sample.differs, "rows_differ", "a consistency check has found other rows than on the primary"),
         (sample.delay > 0, "delayed", f"it is a delayed replica ({sample.delay} s)"),
@@ -86,10 +92,15 @@ class ReplicaMonitor(Worker):
     """Samples a replica twice a second, and a primary once. ``status`` is the entry ``replica`` of the status file."""
 
     def __init__(
-        self, local_state: LocalState, open_session: Open, clock: Clock, differs: Callable[[], bool] = bool
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        clock: Clock,
+        differs: Callable[[], bool] = bool,
+        directory: str = "",
     ) -> None:
         super().__init__("replica", open_session, clock)
-        self._differs = differs
+        self._differs, self._directory = differs, directory
         self._local_state = local_state
         self._heartbeat: tuple[str, int] = ("", 0)
         self._heartbeat_seen_at = 0.0
@@ -100,11 +111,16 @@ class ReplicaMonitor(Worker):
         while not self._local_state.stopped:
             try:
                 asked_at = self._clock()
-                self.record(dataclasses.replace(self._read(), differs=self._differs()), asked_at)
+                sample = dataclasses.replace(self._read(), differs=self._differs(), draining=self._is_draining())
+                self.record(sample, asked_at)
             except HaError:
                 # The observer polls the same server and reports the error. The last sample expires by its age.
                 pass
             self._local_state.wait_for_stop(POLL_EVERY * (2 if self._is_primary() else 1))
+
+    def _is_draining(self) -> bool:
+        mark = status_file.read(os.path.join(self._directory, DRAINING))
+        return bool(mark and self._server_start[1] < mark["since"] and self._clock() < mark["until"])
 
     def _is_primary(self) -> bool:
         return self.status is not None and self.status["reason_code"] == "primary"

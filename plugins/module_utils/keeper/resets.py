@@ -4,7 +4,7 @@
 Clients with a stale neighbour cache keep sending here until they learn the VIP's new location. The kernel drops packets
 for an address that it does not have, so each client would wait for its own timeout, and one that has just started to
 connect would wait a whole second. A reset lets them retry immediately. The outcome of a commit in flight is unknown, as
-after a server crash.
+after a server crash. While the VIP has no holder, new connections wait instead (``waiting_clients``).
 
 ``reset_for`` and ``segments_filter`` are pure (RFC 9293, section 3.10.7.1; classic BPF); ``ResetSocket`` does the I/O.
 """
@@ -27,21 +27,35 @@ _MAX_FRAMES = 256
 """Maximum number of frames answered in one call. The rest wait until the keeper has checked its lease."""
 
 
-def segments_filter(address: Address) -> FilterProgram:
+def _tcp_offset(address: Address) -> int:
+    """Return where the TCP header starts in a frame without IP options."""
+    return 34 if address.version == 4 else 54
+
+
+def segments_filter(address: Address, *, only_syn: bool = False) -> FilterProgram:
     """Return a BPF program that accepts only TCP segments for this address."""
+    syn = [(_LOAD_BYTE, _tcp_offset(address) + 13, _SYN)] if only_syn else []
     if isinstance(address, ipaddress.IPv4Address):
-        return all_equal([(_LOAD_BYTE, 23, _TCP), (_LOAD_WORD, 30, int(address))])
+        return all_equal([(_LOAD_BYTE, 23, _TCP), (_LOAD_WORD, 30, int(address)), *syn])
     words = struct.unpack("!4I", address.packed)
     return all_equal(
-        [(_LOAD_BYTE, 20, _TCP), *((_LOAD_WORD, 38 + 4 * place, word) for place, word in enumerate(words))]
+        [(_LOAD_BYTE, 20, _TCP), *((_LOAD_WORD, 38 + 4 * place, word) for place, word in enumerate(words)), *syn]
     )
+
+
+def with_checksum(frame: bytes, address: Address) -> bytes:
+    """Return a SYN with its TCP checksum, which a sender on the same hypervisor leaves to the network card."""
+    start = _tcp_offset(address)
+    header = frame[start : start + 16] + bytes(2) + frame[start + 18 : start + (frame[start + 12] >> 4) * 4]
+    pseudo = frame[start - 2 * len(address.packed) : start] + struct.pack("!II", len(header), _TCP)
+    return frame[: start + 16] + struct.pack("!H", checksum(pseudo + header)) + frame[start + 18 :]
 
 
 def ethertype(address: Address) -> int:
     return _ETHERTYPE_IPV4 if isinstance(address, ipaddress.IPv4Address) else _ETHERTYPE_IPV6
 
 
-def reset_for(frame: bytes, address: Address) -> Optional[bytes]:
+def reset_for(frame: bytes, address: Address, *, spare_syn: bool = False) -> Optional[bytes]:
     """Return the reset for this frame; ``None`` unless it is a TCP segment to the address and not itself a reset.
 
     The segment's data may be truncated, because the network card may have merged several segments into a large one.
@@ -62,7 +76,7 @@ def reset_for(frame: bytes, address: Address) -> Optional[bytes]:
         header, length = 40, int.from_bytes(network[4:6], "big")
         source = network[8:24]
     segment = network[header:]
-    if min(len(segment), length) < 20 or segment[13] & _RST:
+    if min(len(segment), length) < 20 or segment[13] & (_RST | _SYN if spare_syn else _RST):
         return None
     reply = _reset(segment, length)
     pseudo = source + address.packed + struct.pack("!II", len(reply), _TCP)
@@ -109,12 +123,12 @@ class ResetSocket:
     def fileno(self) -> int:
         return self._socket.fileno()
 
-    def answer(self) -> bool:
+    def answer(self, *, spare_syn: bool = False) -> bool:
         """Reset the pending segments. Return False if this host has the address after all; resets must then stop."""
         for _frame in range(_MAX_FRAMES):
             try:
                 frame, (_interface, _protocol, kind, *_rest) = self._socket.recvfrom(2048)
-                reply = reset_for(frame, self.address) if kind == socket.PACKET_HOST else None
+                reply = reset_for(frame, self.address, spare_syn=spare_syn) if kind == socket.PACKET_HOST else None
                 if reply is None:
                     continue
                 if is_local(self.address):

@@ -2,7 +2,8 @@
 """The keeper as a process: ``python3 -m ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.service``.
 
 ``--check`` validates the configuration. ``--release`` removes the VIPs, closes the write port and ends flow control;
-systemd runs it after the service has ended, however it ended. Without either it runs until SIGTERM.
+systemd runs it after the service has ended, however it ended. Without either it runs until SIGTERM. A restart keeps the
+connections (``handover``).
 """
 
 from __future__ import annotations
@@ -31,11 +32,11 @@ from . import (
     config,
     fencing,
     flow_control,
+    handover,
     health_service,
     heartbeat,
+    hold_rules,
     loop,
-    neighbour,
-    netlink,
     replica_poller,
     resets,
     self_check,
@@ -45,120 +46,20 @@ from . import (
 from .address import Vip
 from .client_path import ConnectTest
 from .disk_writer import DiskWriter
+from .endpoints import Endpoints
 from .foreign_ack import AcknowledgerGuard
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
 from .lost_ack import LostAcknowledgement
 from .missed_failover import MissedFailover
+from .network import Kernel, LazyLink, NoLink
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
 from .restart import Restart
 from .status import clock
+from .switchover_worker import SwitchoverWorker
 from .unreadable_relay_log import UnreadableRelayLog
-
-
-class Kernel:
-    """This host's VIPs. Connections to a VIP that is not here are reset rather than dropped (see ``resets``)."""
-
-    def __init__(self, selector: selectors.BaseSelector) -> None:
-        self._selector = selector
-        self._reset_sockets: dict[Vip, resets.ResetSocket] = {}
-
-    def present(self, vip: Vip, lifetime: int) -> None:
-        self._close(vip)
-        try:
-            netlink.assign(vip, lifetime)
-        except OSError:
-            # ``ip`` explains the error.
-            address.present(vip, lifetime)
-
-    def absent(self, vip: Vip) -> bool:
-        removed = address.absent(vip)
-        self._open(vip)
-        return removed
-
-    def has(self, vip: Vip) -> bool:
-        try:
-            return netlink.is_assigned(vip)
-        except OSError:
-            return address.find(vip) is not None
-
-    def answer(self, reset_socket: resets.ResetSocket) -> None:
-        """Reset the segments that arrived for a VIP that is not on this host."""
-        if not reset_socket.answer():
-            self._close(next(vip for vip, own in self._reset_sockets.items() if own is reset_socket))
-
-    def _open(self, vip: Vip) -> None:
-        if vip.routed or vip in self._reset_sockets:
-            return
-        try:
-            reset_socket = resets.ResetSocket(vip.interface, vip.address)
-        except HaError as error:
-            # Best effort: without resets, clients wait for their timeouts.
-            log(WARNING, f"{vip}: cannot reset clients that still send to this host: {error.message}")
-            return
-        self._reset_sockets[vip] = reset_socket
-        self._selector.register(reset_socket, selectors.EVENT_READ, reset_socket)
-
-    def _close(self, vip: Vip) -> None:
-        reset_socket = self._reset_sockets.pop(vip, None)
-        if reset_socket is not None:
-            self._selector.unregister(reset_socket)
-            reset_socket.close()
-
-
-class LazyLink:
-    """A ``NeighbourSocket`` that opens on first use, reopens after a failure, and wakes the loop."""
-
-    def __init__(self, vip: Vip, selector: selectors.BaseSelector) -> None:
-        self._vip = vip
-        self._selector = selector
-        self._socket: Optional[neighbour.NeighbourSocket] = None
-
-    def _open(self) -> neighbour.NeighbourSocket:
-        if self._socket is None:
-            self._socket = neighbour.NeighbourSocket(self._vip.interface, self._vip.address)
-            self._selector.register(self._socket, selectors.EVENT_READ)
-        return self._socket
-
-    def probe(self) -> None:
-        self._use(neighbour.NeighbourSocket.probe)
-
-    def announce(self) -> None:
-        self._use(neighbour.NeighbourSocket.announce)
-
-    def claims(self) -> tuple[str, ...]:
-        found: tuple[str, ...] = self._use(neighbour.NeighbourSocket.claims)
-        return found
-
-    def _use(self, method: Any) -> Any:
-        try:
-            return method(self._open())
-        except HaError:
-            self.close()
-            raise
-
-    def close(self) -> None:
-        link_socket, self._socket = self._socket, None
-        if link_socket is not None:
-            self._selector.unregister(link_socket)
-            link_socket.close()
-
-
-class NoLink:
-    """The link of a routed VIP, which needs no probes or announcements."""
-
-    def probe(self) -> None:
-        """Do nothing."""
-
-    def announce(self) -> None:
-        """Do nothing: the routing daemon announces the address."""
-
-    def claims(self) -> tuple[str, ...]:
-        return ()
-
-    def close(self) -> None:
-        """Do nothing."""
+from .waiting_clients import WaitingClients
 
 
 class Waker:
@@ -193,7 +94,7 @@ class Waker:
         self.asked_to_stop = signal.Signals(number).name
 
 
-def run(settings: config.Config) -> None:
+def run(settings: config.Config, config_path: str) -> None:
     """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
     # Nothing that the lease depends on may wait for a disk: not the log, the status file or a late import.
     write_in_background()
@@ -206,7 +107,8 @@ def run(settings: config.Config) -> None:
         vip: NoLink() if vip.routed else LazyLink(vip, selector) for vip in settings.addresses
     }
     local_state = heartbeat.LocalState(alarm.ring)
-    kernel = Kernel(selector)
+    waiting = {vip: WaitingClients(vip) for vip in settings.addresses}
+    kernel = Kernel(selector, waiting)
     env = loop.Environment(
         clock=clock,
         wall=time.time,
@@ -231,7 +133,11 @@ def run(settings: config.Config) -> None:
     alarm.catch_signals()
     for interface in {vip.interface for vip in settings.addresses if vip.routed}:
         address.ensure_dummy_interface(interface)
-    keeper.begin()
+    inherited = handover.accept(settings.run_directory)
+    keeper.begin(inherited)
+    if inherited is None:
+        hold_rules.remove()
+        hold_rules.stop_forwarding(settings.addresses)
     timing = settings.timing
     observer = heartbeat.Observer(
         local_state,
@@ -256,6 +162,8 @@ def run(settings: config.Config) -> None:
     beater.start()
     checkpoints.start()
     housekeeping.start()
+    local = _opener(settings, self_check.TIMEOUT, heartbeat.OBSERVER_SETTINGS)
+    SwitchoverWorker(local_state, local, clock, Endpoints(waiting, settings.write_port), settings.run_directory).start()
     _start_polling_peers(settings, quorum, local_state, guard)
     if fencing_state is not None:
         _start_fencing(settings, fencing_state)
@@ -264,7 +172,7 @@ def run(settings: config.Config) -> None:
             worker.start()
     log(INFO, _describe(settings))
     systemd.notify("READY=1")
-    alive_at = clock()
+    alive_at, restarting = clock(), False
     try:
         while not alarm.asked_to_stop:
             until = max(keeper.step(), keeper.idle_until)
@@ -278,15 +186,26 @@ def run(settings: config.Config) -> None:
             alarm.quiet()
         log(INFO, f"{alarm.asked_to_stop}: stopping and releasing the lease")
         systemd.notify("STOPPING=1")
+        restarting = _keeps_endpoints(settings, config_path) and handover.is_restarting()
     finally:
         local_state.stop()
         quorum.stop()
         if fencing_state is not None:
             fencing_state.stop()
-        keeper.end()
+        if suspension := keeper.end(restarting=restarting):
+            handover.offer(settings.run_directory, suspension)
         if routing.hook is not None:
             routing.hook.stop()
         status_file.wait(1.0)
+
+
+def _keeps_endpoints(settings: config.Config, config_path: str) -> bool:
+    """Return whether a keeper that started now would have the same VIPs and write port."""
+    try:
+        successor = config.load(config_path)
+    except HaError:
+        return False
+    return (successor.addresses, successor.write_port) == (settings.addresses, settings.write_port)
 
 
 def _status_problems(settings: config.Config, writer: DiskWriter) -> list[Problem]:
@@ -301,7 +220,7 @@ def _describe(settings: config.Config) -> str:
     timing, parts = settings.timing, ["keeping the lease"]
     if settings.addresses:
         parts.append(
-            f"VIP {', '.join(map(str, settings.addresses))} is removed {timing.bound:g} s after the last"
+            f"VIP {', '.join(map(str, settings.addresses))} stops serving {timing.bound:g} s after the last"
             f" acknowledgement, or {timing.kernel_bound:g} s if this process is killed or frozen"
         )
     if settings.write_port:
@@ -316,7 +235,7 @@ def _checkpoint_writer(settings: config.Config, local_state: heartbeat.LocalStat
         functools.partial(_connect_to_peer, settings),
         clock,
         functools.partial(log, WARNING),
-        boot=checkpoint.identify_boot(os.path.dirname(settings.status_file)),
+        boot=checkpoint.identify_boot(settings.run_directory),
     )
 
 
@@ -327,7 +246,7 @@ def _housekeeping(settings: config.Config, local_state: heartbeat.LocalState) ->
         functools.partial(_connect_to_peer, settings),
         clock,
         functools.partial(log, INFO),
-        os.path.dirname(settings.status_file),
+        settings.run_directory,
     )
 
 
@@ -352,9 +271,13 @@ def _routing(
         )
     local = _opener(settings, timeout, heartbeat.SETTINGS)
     return loop.Routing(
-        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, log) if port else None,
+        write_port=PortLease(write_port.Nftables(port, settings.timing.suspension), settings.timing, time.time, log)
+        if port
+        else None,
         hook=HookRunner(settings.hook, clock, log) if settings.hook else None,
-        replica=ReplicaMonitor(local_state, local, clock, housekeeping.differs) if settings.health_port else None,
+        replica=ReplicaMonitor(local_state, local, clock, housekeeping.differs, settings.run_directory)
+        if settings.health_port
+        else None,
         self_check=self_check.SelfCheck(
             local_state,
             local,
@@ -374,7 +297,9 @@ def release(settings: config.Config) -> None:
     if settings.write_port is not None:
         port = write_port.Nftables(settings.write_port)
         steps = [port.close, *steps, port.reset_connections]
-    steps.append(write_port.remove_rules)
+    steps += [write_port.remove_rules, hold_rules.remove]
+    if handover.pass_on(settings.run_directory):
+        steps = []
     # systemd sets this after a keeper has ended. The clean-up at boot must keep the contact from before the boot.
     if "SERVICE_RESULT" in os.environ:
         steps.append(functools.partial(checkpoint.end_watch, relay_log_report.DIRECTORY))
@@ -384,7 +309,7 @@ def release(settings: config.Config) -> None:
         except HaError as error:
             errors.append(error)
     try:
-        directory, local = os.path.dirname(settings.status_file), _opener(settings, 2.0, heartbeat.SETTINGS)
+        directory, local = settings.run_directory, _opener(settings, 2.0, heartbeat.SETTINGS)
         flow_control.release(directory, local)
         Override(COMPRESSION, directory).restore(local)
     except HaError as error:
@@ -397,6 +322,8 @@ def _remove_vip(vip: Vip) -> None:
     # The interface of a routed VIP does not exist before the keeper's first start.
     if any(link.name == vip.interface for link in address.links()) and address.absent(vip):
         log(WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
+    else:
+        address.end_connections(vip)
 
 
 def _connect_to_peer(settings: config.Config, member: Member) -> Session:
@@ -418,7 +345,7 @@ def _start_polling_peers(
     replica_poller.LocalReader(quorum, opener, connect, clock, guard).start()
     MissedFailover(local_state, opener, connect, clock, functools.partial(log, WARNING)).start()
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
-    limits = flow_control.Settings(settings.max_failover_lag, settings.timing, os.path.dirname(settings.status_file))
+    limits = flow_control.Settings(settings.max_failover_lag, settings.timing, settings.run_directory)
     inform = functools.partial(log, INFO)
     LostAcknowledgement(local_state, quorum, opener, clock, settings.timing, inform).start()
     flow_control.FlowControl(limits, local_state, opener, quorum, Poller(connect), clock, inform).start()
@@ -450,7 +377,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         if options.release:
             release(settings)
         elif not options.check:
-            run(settings)
+            run(settings, options.config)
     except HaError as error:
         log(ERROR, str(error))
         return exit_code(error)

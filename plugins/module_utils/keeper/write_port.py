@@ -28,27 +28,38 @@ _ENDED = (" TIME_WAIT ", " CLOSE ")
 class Nftables:
     """The write port in the kernel. Every method raises ``HaError``."""
 
-    def __init__(self, port: WritePort) -> None:
+    def __init__(self, port: WritePort, suspension: float = 0.0) -> None:
+        """:param suspension: seconds for which the kernel suspends the connections if a renewal is missed."""
         self.port = port
+        self._suspension = suspension
         self._renewals = 0
         self._reservation: Optional[socket.socket] = None
 
     def open(self, seconds: float) -> None:
         """Open the port, or keep it open, for ``seconds`` from now."""
         self.reserve()
-        run(["nft", "-f", "-"], port_rules.open_script(self.port, self._renewals + 1, seconds))
+        run(["nft", "-f", "-"], port_rules.open_script(self.port, self._renewals + 1, seconds, self._suspension))
         self._renewals += 1
 
     def close(self) -> None:
         """Close the port. From here on no packet passes in either direction."""
         run(["nft", "-f", "-"], port_rules.close_script(self.port))
 
-    def reset_connections(self) -> None:
-        """Reset the connections through the port, so that idle clients notice and mysqld frees their locks."""
+    def suspend(self, seconds: float) -> None:
+        """Close the port, but answer no established connection with a reset for ``seconds``."""
+        run(["nft", "-f", "-"], port_rules.close_script(self.port, seconds))
+
+    def clients(self) -> list[str]:
+        """Return ``[address]:port`` of each connection through the port."""
         clients = []
         for family in ("ipv4", "ipv6"):
             command = ["conntrack", "-L", "-f", family, "-p", "tcp", "--orig-zone", str(self.port.number)]
             clients += parse_clients(run(command))
+        return clients
+
+    def reset_connections(self) -> None:
+        """Reset the connections through the port, so that idle clients notice and mysqld frees their locks."""
+        clients = self.clients()
         for start in range(0, len(clients), _CLIENTS_PER_CALL):
             peers = " or ".join(f"dst {client}" for client in clients[start : start + _CLIENTS_PER_CALL])
             run(["ss", "--kill", "-Htn", "--filter", "-"], f"sport = :{self.port.mysql_port} and ( {peers} )\n")

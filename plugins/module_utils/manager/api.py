@@ -108,9 +108,10 @@ class Api(Protocol):
     def acknowledge(self, recovery: str, by: str) -> Mapping[str, Any]:
         """Record that an operator has reviewed a recovery, which ends its cooldown."""
 
-    def switchover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+    def switchover(self, cluster: str, to: str, by: str, long_writers: str = "") -> Mapping[str, Any]:
         """Run a planned switchover to ``to`` (a member, or auto) and return its entry of ``recoveries()``.
 
+        :param long_writers: refuse, wait or end; empty for the default.
         :raises HaError: the refusal of the failover procedure, with its evidence and next step.
         """
 

@@ -94,6 +94,7 @@ class ClusterConfig:
     other_city: str = AUTOMATIC
     layout: Mapping[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     switchover_timeout: float = Request.switchover_timeout
+    warm_up_timeout: float = Request.warm_up_timeout
     max_failover_lag: float = DEFAULT_LIMIT
     throttle_lag: float = 1.0
     max_write_stall: float = DEFAULT_WRITE_STALL
@@ -175,6 +176,7 @@ _CLUSTER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "stall_timeout": (NUMBER, 10.0),
     "block_budget": (NUMBER, 2.0),
     "switchover_timeout": (NUMBER, ClusterConfig.switchover_timeout),
+    "warm_up_timeout": (NUMBER, ClusterConfig.warm_up_timeout),
     "max_failover_lag": (NUMBER, ClusterConfig.max_failover_lag),
     "throttle_lag": (NUMBER, ClusterConfig.throttle_lag),
     "failure_timeout": (NUMBER, detection.DEFAULT_TIMEOUT),
@@ -375,6 +377,7 @@ def _cluster(
         block_budget=float(values["block_budget"]),
         effect_deadline=float(values["effect_deadline"]),
         switchover_timeout=float(values["switchover_timeout"]),
+        warm_up_timeout=max(float(values["warm_up_timeout"]), 0.0),
         max_failover_lag=float(values["max_failover_lag"]),
         throttle_lag=float(values["throttle_lag"]),
         max_write_stall=float(values["max_write_stall"]),

@@ -198,7 +198,7 @@ class Recovery:
             return self._entry
         return self._entry
 
-    def switchover(self, to: str, by: str, cause: Cause) -> Mapping[str, Any]:
+    def switchover(self, to: str, by: str, cause: Cause, long_writers: str = "") -> Mapping[str, Any]:
         """Run a planned switchover.
 
         :raises HaError: the procedure's refusal or failure, which is also recorded in the history.
@@ -206,6 +206,8 @@ class Recovery:
         request = Request(
             PLANNED,
             primary=to,
+            long_writers=long_writers or Request.long_writers,
+            warm_up_timeout=self._config.warm_up_timeout,
             lower_k=self._config.lower_k,
             switchover_timeout=self._config.switchover_timeout,
             block_budget=self._config.block_budget,

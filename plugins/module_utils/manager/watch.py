@@ -643,9 +643,9 @@ class Manager:
         self._log(INFO, f"{entry['cluster']}: recovery {recovery} acknowledged by {by}")
         return entry
 
-    def switchover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
+    def switchover(self, cluster: str, to: str, by: str, long_writers: str = "") -> Mapping[str, Any]:
         with self._requested(cluster, f"switchover to {to}, requested by {by}") as (recovery, cause):
-            return recovery.switchover(to, by, cause)
+            return recovery.switchover(to, by, cause, long_writers)
 
     def failover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
         if cluster in self._groups.status():

@@ -80,7 +80,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
         ("CREATE, INSERT, DELETE", f"{SCHEMA}.differing_table"),
     ),
     KEEPER: (
-        ("REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN", "*.*"),
+        ("REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, FLUSH_TABLES", "*.*"),
         ("SELECT", "performance_schema.*"),
         ("SELECT", f"{SCHEMA}.*"),
         ("INSERT, UPDATE", f"{SCHEMA}.heartbeat"),

@@ -44,6 +44,25 @@ _LONG_BY_EVENTS = f"""SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, e.T
     p.COMMAND = 'Sleep' AS idle, NULL AS rows_modified FROM performance_schema.events_transactions_current e
     JOIN performance_schema.threads t USING (THREAD_ID) JOIN performance_schema.processlist p ON p.ID = t.PROCESSLIST_ID
     WHERE e.STATE = 'ACTIVE' AND e.TIMER_WAIT DIV 1e12 > %s {_OLDEST}"""
+_HOLDS = """t.THREAD_ID IN (SELECT OWNER_THREAD_ID FROM performance_schema.metadata_locks
+    WHERE LOCK_STATUS = 'GRANTED' AND OBJECT_TYPE = '{}' AND LOCK_TYPE = '{}')"""
+_WRITERS = f"""SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, p.COMMAND = 'Sleep' AS idle,
+    GREATEST(COALESCE({{age}}, 0), p.TIME) AS seconds, {{rows}} AS rows_modified
+    FROM performance_schema.threads t STRAIGHT_JOIN performance_schema.processlist p ON p.ID = t.PROCESSLIST_ID
+    LEFT JOIN {{transactions}} WHERE GREATEST(COALESCE({{age}}, 0), p.TIME) > %s
+    AND ({{changed}} OR (p.COMMAND <> 'Sleep' AND {_HOLDS.format("GLOBAL", "INTENTION_EXCLUSIVE")})) {_OLDEST}"""
+_LONG_WRITERS = _WRITERS.format(
+    transactions="information_schema.innodb_trx x ON x.trx_mysql_thread_id = p.ID",
+    age="TIMESTAMPDIFF(SECOND, x.trx_started, NOW())",
+    rows="x.trx_rows_modified",
+    changed="x.trx_rows_modified > 0",
+)
+_LONG_WRITERS_BY_LOCKS = _WRITERS.format(
+    transactions="performance_schema.events_transactions_current e ON e.THREAD_ID = t.THREAD_ID AND e.STATE = 'ACTIVE'",
+    age="e.TIMER_WAIT DIV 1e12",
+    rows="NULL",
+    changed=_HOLDS.format("TABLE", "SHARED_WRITE"),
+)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,6 +98,11 @@ def long_transactions(session: Session, seconds: int, *, within: float) -> list[
     ``idle``: it waits for its client, or for a row lock.
     """
     return processlist_query.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
+
+
+def long_writers(session: Session, seconds: int, *, within: float) -> list[Row]:
+    """Like ``long_transactions``, but only those that have changed rows, or are running a write or DDL statement."""
+    return processlist_query.query(session, _LONG_WRITERS, _LONG_WRITERS_BY_LOCKS, (seconds,), within=within)
 
 
 def end(session: Session, client: int, *, within: float, only_statement: bool = False) -> str:

@@ -574,6 +574,11 @@ argument_specs:
     description:
       - Logs in through the socket, so it works while the inventory has passwords that the servers do not know yet.
     options: {}
+  drain:
+    short_description: Let the readers of a semi-sync replica finish before its restart
+    description:
+      - The replica fails its health check until mysqld has restarted. Waits for at most C(mysql_ha_drain_timeout).
+    options: {}
   variables:
     short_description: Load only the names and paths of the operating system family
     description:

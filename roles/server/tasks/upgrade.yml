@@ -31,6 +31,10 @@
     - name: Upgrade | Check the settings before the packages stop mysqld
       ansible.builtin.import_tasks: check_settings.yml
 
+    - name: Upgrade | Drain the readers
+      ansible.builtin.include_tasks: drain.yml
+      when: __server_before.role == 'replica' and not __server_before.in_group
+
     - name: Upgrade | Install the new release, whose packages start mysqld
       block:
         - name: Upgrade | Release the packages

@@ -44,7 +44,7 @@ vip_watchdog: "{{ lookup('lossless.mysql_ha.derived', 'detection').watchdog }}"
 # The __vip_ variables come from vars/<OS family>.yml, which is loaded after argument validation.
 vip_packages: >-
   {{ __vip_packages | default([])
-     + (__vip_write_port_packages | default([]) if __vip_write_port | int else [])
+     + (__vip_write_port_packages | default([]) if __vip_write_port | int else ['nftables'] if __vip_addresses else [])
      + (__vip_dns_hook_packages | default([]) if __vip_uses_dns_hook else []) }}
 vip_python: "{{ __vip_python | default('/usr/bin/python3') }}"
 vip_verify_timeout: 10

@@ -12,8 +12,7 @@
   lossless.mysql_ha.mysql_host_files:
     files:
       - {path: "{{ __vip_config | dirname }}", state: directory, owner: root, group: root, mode: "0755"}
-      # The keeper reads this separate file whenever it connects, so a new password needs no restart. A keeper that stops
-      # releases the VIP, which disconnects every client that uses it.
+      # The keeper reads this separate file whenever it connects, so a new password needs no restart.
       - {path: "{{ __vip_password | string }}", secret: "{{ vip_keeper_password | string }}", owner: root, group: root, mode: "0600"}
       - path: "{{ __vip_config }}"
         secret: "{{ lookup('lossless.mysql_ha.template_text', 'keeper.json.j2') }}"
@@ -38,6 +37,11 @@
         owner: root
         group: root
         mode: "0644"
+      - path: /usr/local/bin/mysql-ha-drain
+        content: "{{ lookup('ansible.builtin.template', 'drain.j2') }}"
+        owner: root
+        group: root
+        mode: "0755"
   register: __vip_written
 
 # No status file means that the keeper has not run since boot.

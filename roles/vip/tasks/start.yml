@@ -7,7 +7,7 @@
   # Enabling the keeper also enables it.
   when: __vip_service.units[__vip_unit].enabled and not __vip_service.units[__vip_boot_unit].enabled
 
-# A restarted keeper releases the VIP and takes it again about half a second later, so the VIP holder comes last.
+# Clients wait while the primary's keeper restarts, so it comes last, after the others have shown that they start.
 - name: Service | Start the keeper, or restart it if its files changed
   ansible.builtin.systemd_service:
     name: "{{ __vip_unit }}"

@@ -346,6 +346,8 @@ class Site:
                 "GRANT REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN ON *.*"
                 " TO lossless_keeper@'%';"
                 "GRANT SELECT ON performance_schema.* TO lossless_keeper@'%';"
+                "GRANT FLUSH_TABLES ON *.* TO lossless_keeper@'%'; GRANT SELECT ON mysql.* TO lossless_keeper@'%';"
+                "CREATE USER dba@'%' IDENTIFIED BY 'dba'; GRANT ALL ON *.* TO dba@'%';"
                 "CREATE USER app@'%' IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app@'%';"
                 "SET GLOBAL super_read_only=1;"
             )

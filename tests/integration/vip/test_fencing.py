@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from .scratch import Host, Site, eventually
-from .test_keeper import BOUND, CUT_OFF, WITHIN, both, measured
+from .test_keeper import BOUND, CUT_OFF, SUSPENSION, WITHIN, both, measured
 
 # Blocks both replication from this host and the keeper's queries to its peers.
 CUT_OFF_ENTIRELY = """table inet cut {
@@ -110,7 +110,7 @@ def test_sessions_end_without_semi_sync_replicas_and_the_primary_recovers(
     eventually("it stops ending sessions", lambda: old.status()["fence"]["action"] == "nothing", within=WITHIN)
     client.meets("acknowledged", healed)
     events = client.end()
-    measured(record_property, "from the partition to the end of a session", ended - cut, BOUND + 0.5)
+    measured(record_property, "from the partition to the end of a session", ended - cut, BOUND + SUSPENSION + 0.5)
     quiet = [e for e in events if e["what"] == "acknowledged" and cut + 0.5 < e["at"] < heals]
     assert quiet == [], "no client gets OK without a semi-sync replica"
     assert 3032 not in {e["error"] for e in events}, "no login was refused, although some sessions were ended at once"

@@ -16,6 +16,8 @@ import pytest
 from .scratch import CLAIM, Site, docker, eventually
 
 BOUND = 1.52
+SUSPENSION = 1.0
+"""A VIP whose lease has lapsed stays for this long. test_suspension.py shows that it serves nothing after BOUND."""
 KERNEL_BOUND = 3.5
 WITHIN = 15.0
 
@@ -132,7 +134,7 @@ def test_hung_mysqld_releases_the_vip_within_the_bound(site: Site, record_proper
     started = time.time()
     host.signal("STOP", "mysqld")
     eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
-    measured(record_property, "from SIGSTOP of mysqld to no holder", dropped(site, started), BOUND)
+    measured(record_property, "from SIGSTOP of mysqld to no holder", dropped(site, started), BOUND + SUSPENSION)
     host.signal("CONT", "mysqld")
     eventually("the VIP is taken again", lambda: both(site, ["db1"]))
 
@@ -145,7 +147,10 @@ def test_lease_expires_without_semi_sync_replicas(site: Site, record_property: R
         replica.run("nft", "-f", "-", stdin=CUT_OFF)
     eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
     measured(
-        record_property, "from partitioning both semi-sync replicas to no holder", dropped(site, started), BOUND + 0.5
+        record_property,
+        "from partitioning both semi-sync replicas to no holder",
+        dropped(site, started),
+        BOUND + SUSPENSION + 0.5,
     )
     host.says("no commit has been acknowledged for")
     for replica in site.databases[1:]:

@@ -17,7 +17,7 @@ import pytest
 
 from .scratch import Client, Host, Site, eventually
 from .test_fencing import CUT_OFF_ENTIRELY
-from .test_keeper import BOUND, WITHIN, both, dropped, measured
+from .test_keeper import BOUND, SUSPENSION, WITHIN, both, dropped, measured
 
 Record = Callable[[str, object], None]
 ROW = 500_000
@@ -121,7 +121,7 @@ def test_primary_isolated_during_a_lock_releases_the_vip_within_the_bound(site: 
         for replica in site.databases[1:]:
             replica.run("nft", "-f", "-", stdin=CUT_OFF_ENTIRELY)
         eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
-        measured(record_property, "from the partition to no holder", dropped(site, cut), BOUND + 0.5)
+        measured(record_property, "from the partition to no holder", dropped(site, cut), BOUND + SUSPENSION + 0.5)
 
 
 def test_failover_during_a_lock_releases_the_vip_within_the_bound(site: Site, record_property: Record) -> None:

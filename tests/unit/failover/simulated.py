@@ -402,6 +402,18 @@ class LiveEffects:
         self._boundary("wait")
         self._require_locks()
 
+    def long_writers(self, name: str, older_than: float) -> list[dict[str, Any]]:
+        return []
+
+    def keeper_reply(self, name: str):
+        return None
+
+    def ask_keeper(self, name: str, request) -> None:
+        self._server(name)
+
+    def pause(self, seconds: float) -> None:
+        self.cluster.now += seconds
+
     def blockers(self, name: str, older_than: float) -> list[dict[str, Any]]:
         return []
 

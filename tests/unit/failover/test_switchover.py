@@ -166,7 +166,7 @@ def test_catch_up_has_a_total_time_limit(tmp_path):
 def test_transactions_that_only_queue_for_a_hot_row_do_not_refuse_it(tmp_path):
     cluster, threads = Cluster(), iter(range(100))
     effects = LiveEffects(cluster)
-    effects.blockers = lambda *_arguments: [{"thread": next(threads), "seconds": 3}]
+    effects.long_writers = lambda *_arguments: [{"thread": next(threads), "seconds": 3}]
     check(
         cluster,
         Procedure(effects, cluster.members, Request(PLANNED), Journal(str(tmp_path), "a", "b")).run().new_primary,

@@ -143,8 +143,8 @@ def test_contact_is_erased_if_the_receiver_outlives_the_keeper(tmp_path, system,
 
 
 def test_clean_up_at_boot_keeps_the_contact(monkeypatch):
-    ended, settings = [], SimpleNamespace(addresses=(), write_port=None, status_file="/none/x", host="db1", port=1)
-    monkeypatch.setattr(write_port, "remove_rules", lambda: None)
+    ended, settings = [], SimpleNamespace(addresses=(), write_port=None, run_directory="/none", host="db1", port=1)
+    monkeypatch.setattr(write_port, "run", lambda *arguments: "")
     monkeypatch.setattr(checkpoint, "end_watch", ended.append)
     monkeypatch.delenv("SERVICE_RESULT", raising=False)
     service.release(settings)

@@ -41,7 +41,7 @@ class Host:
         self.answers = self.acknowledges = self.writable = True
         self.primary, self.term, self.sequence = ME, 1, 0
         self.beat_at = -math.inf
-        self.stranger_answers = False
+        self.stranger_answers = self.suspended = False
         self.reported: list[str] = []
         self.sent: list[tuple[float, str]] = []
         self.journal: list[str] = []
@@ -66,7 +66,14 @@ class Host:
     # the kernel
     @property
     def has_it(self) -> bool:
-        return self.now < self.expires
+        return self.now < self.expires and not self.suspended
+
+    def suspend(self, vip: Vip) -> None:
+        self._fail()
+        self.suspended = True
+
+    def resume(self, vip: Vip, *, reset: bool = False) -> None:
+        self.suspended = False
 
     def present(self, vip: Vip, lifetime: int) -> None:
         self._fail()
@@ -201,6 +208,7 @@ def test_vip_is_released_in_time(host: Host, change: dict[str, Any], within: flo
         host.run(0.01)
         assert host.now - changed < within + TICK + 0.01
     assert host.status["holding"] is False
+    host.run(Timing().suspension)
     assert any("released on" in line for line in host.journal)
 
 
@@ -392,7 +400,7 @@ def test_sessions_are_ended_only_while_the_lease_is_expired(host: Host) -> None:
     proof = host.last_proof()
     host.acknowledges = False
     until(host, "end_sessions")
-    assert Timing().lease < host.now - proof <= Timing().bound + TICK
+    assert Timing().lease < host.now - proof - Timing().suspension <= Timing().bound + TICK
     assert not host.has_it
     assert host.fencing_state.wait_for_work(0.0) is not None
     host.fencing_state.put_done(host.loop._decision, 4, (), "")

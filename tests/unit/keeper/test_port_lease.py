@@ -43,6 +43,9 @@ class Firewall:
         self.reserve()
         self.expires = -math.inf
 
+    def suspend(self, seconds):
+        self.close()
+
     def reset_connections(self):
         assert not self.is_open
         self.resets += 1

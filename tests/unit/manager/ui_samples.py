@@ -378,7 +378,7 @@ class FakeApi:
                 return {**entry, "acknowledged": {"by": by, "at": NOW}}
         raise HaError("unknown_recovery", f"no recovery {recovery}", next_step="mysql-ha history lists them.")
 
-    def switchover(self, cluster: str, to: str, by: str) -> Fields:
+    def switchover(self, cluster: str, to: str, by: str, long_writers: str = "") -> Fields:
         self._known(cluster)
         self.calls.append(("switchover", cluster, to, by))
         if to == "db3":

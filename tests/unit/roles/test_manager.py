@@ -67,6 +67,7 @@ def test_one_cluster_comes_from_the_inventory() -> None:
             "lower_k": "to_remaining",
             "block_budget": 2.0,
             "switchover_timeout": 120.0,
+            "warm_up_timeout": 30.0,
             "max_failover_lag": 2.0,
             "max_write_stall": 10.0,
             "failure_timeout": 2.0,

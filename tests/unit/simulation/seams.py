@@ -40,6 +40,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
     dump_threads,
     event_states,
     keeper_report,
+    keeper_requests,
     locks,
     pool,
     read,
@@ -177,6 +178,9 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(event_states.after_promotion, lambda c: ([], []))
     yield from query(differing_tables.read, lambda c: set())
     yield from query(client_sessions.long_transactions, lambda c: [])
+    yield from query(client_sessions.long_writers, lambda c: [])
+    yield from query(keeper_requests.read_reply, lambda c: None)
+    yield from query(keeper_requests.send, lambda c: None)
     yield from query(dump_threads.read, lambda c: c.server.dump_threads)
     yield from query(client_sessions.clients, lambda c: [])
     yield from query(

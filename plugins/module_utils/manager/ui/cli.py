@@ -21,7 +21,7 @@ from ..layout import plan_cluster
 from . import backup_status, client, formatting, lag_status, request_table, severity, terminal
 
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
-SWITCHOVER_TIMEOUT_S = 300.0
+SWITCHOVER_TIMEOUT_S = 600.0
 PROGRESS_EVERY_S = 2.0
 _SLOW_COMMANDS = ("switchover", "failover", "member")
 _USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "ca_unreadable", "request_invalid")
@@ -112,8 +112,14 @@ def parser() -> argparse.ArgumentParser:
     command = add("ack", "acknowledge a recovery (an automatic failover), which ends its cooldown")
     command.add_argument("id", metavar="ID")
     _by(command)
+    switchover = add("switchover", "switch a healthy cluster to a new primary and wait for completion")
+    switchover.add_argument(
+        "--long-writers",
+        choices=severity.LONG_WRITERS,
+        help="what to do about long write transactions (default: refuse)",
+    )
     for command in (
-        add("switchover", "switch a healthy cluster to a new primary and wait for completion"),
+        switchover,
         add("failover", "replace the primary, even if it is running, with the zero-loss proof"),
     ):
         command.add_argument("cluster", metavar="CLUSTER")
@@ -250,17 +256,18 @@ class Commands:
         return response, f"{terminal.clean(identity)}: acknowledged by {terminal.clean(self._by())}.\n", DONE
 
     def switchover(self) -> Answer:
-        return self._move_primary("switchover")
+        choice = self._options.long_writers
+        return self._move_primary("switchover", **({"long_writers": choice} if choice else {}))
 
     def failover(self) -> Answer:
         return self._move_primary("failover")
 
-    def _move_primary(self, how: str) -> Answer:
+    def _move_primary(self, how: str, **more: str) -> Answer:
         ended = threading.Event()
         if not getattr(self._options, "json", False):
             threading.Thread(target=self._print_progress, args=(ended,), daemon=True).start()
         try:
-            response = self._change(how, {"to": self._options.to})
+            response = self._change(how, {"to": self._options.to, **more})
         finally:
             ended.set()
         done = response.get("outcome") == "promoted"

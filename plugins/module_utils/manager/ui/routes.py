@@ -346,6 +346,7 @@ class ChangeRequest:
     reason: str = ""
     until: Optional[float] = None
     to: str = "auto"
+    long_writers: str = ""
 
 
 Change = Callable[[Api, Sequence[str], ChangeRequest], Mapping[str, Any]]
@@ -359,7 +360,7 @@ def _maintain(operation: str) -> Change:
 _CHANGES: Mapping[str, Change] = {
     "pause": lambda api, names, params: api.pause("".join(names), params.by, params.reason, params.until),
     "resume": lambda api, names, params: api.resume("".join(names), params.by),
-    "switchover": lambda api, names, params: api.switchover(names[0], params.to, params.by),
+    "switchover": lambda api, names, params: api.switchover(names[0], params.to, params.by, params.long_writers),
     "failover": lambda api, names, params: api.failover(names[0], params.to, params.by),
     "ack": lambda api, names, params: api.acknowledge(names[0], params.by),
     **{name: _maintain(operation) for name, operation in severity.OPERATIONS.items()},
@@ -428,7 +429,10 @@ def parse_change_request(body: bytes, now: float, holder: str = "") -> ChangeReq
         if moment is None or moment <= now:
             _invalid("until must be a future time, in seconds since the epoch")
         until = moment
-    return ChangeRequest(by=by, reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
+    long_writers = given.get("long_writers") or ""
+    if long_writers not in ("", *severity.LONG_WRITERS):
+        _invalid(f"long_writers must be one of {', '.join(severity.LONG_WRITERS)}")
+    return ChangeRequest(by, words.get("reason", ""), until, words.get("to") or "auto", long_writers)
 
 
 def _text(key: str, value: Any) -> str:

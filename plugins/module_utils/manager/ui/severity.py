@@ -78,6 +78,7 @@ _MANUAL_OPERATIONS: Mapping[str, str] = {
     "start": "started",
     "stop": "stopped",
 }
+LONG_WRITERS = ("refuse", "wait", "end")
 OPERATIONS: Mapping[str, str] = {operation.replace("_", "-"): operation for operation in _MANUAL_OPERATIONS}
 """Member operations: the name in routes and the CLI, mapped to the name in the API."""
 _AUTOMATIC_OPERATIONS: Mapping[str, str] = {"reopen": "made writable again", "follow": "reconciled with the primary"}

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Read what the client sessions of a server are doing, from the Performance Schema.
+
+``INNODB_TRX`` is no alternative: it is a cache that is not refreshed while it is polled.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+
+from ..server.session import Row, Session
+from .plan import Activity
+
+WITHIN = 2.0
+_LOCKS = """SELECT DISTINCT OWNER_THREAD_ID AS thread, LOCK_STATUS = 'GRANTED' AS granted
+    FROM performance_schema.metadata_locks WHERE (OBJECT_TYPE = 'GLOBAL' AND LOCK_TYPE = 'INTENTION_EXCLUSIVE')
+    OR (LOCK_STATUS = 'GRANTED' AND (OBJECT_TYPE = 'COMMIT' OR LOCK_TYPE LIKE 'SHARED_WRITE%'))"""
+_SESSIONS = """SELECT t.PROCESSLIST_ID AS id, t.THREAD_ID AS thread, t.PROCESSLIST_USER AS user, s.IP AS ip,
+    s.PORT AS port, t.PROCESSLIST_COMMAND <=> 'Sleep' AS sleeps, t.PROCESSLIST_TIME AS seconds
+    FROM performance_schema.socket_instances s JOIN (SELECT THREAD_ID, PROCESSLIST_ID, PROCESSLIST_USER,
+        PROCESSLIST_COMMAND, PROCESSLIST_TIME FROM performance_schema.threads LIMIT 1000000) t USING (THREAD_ID)
+    WHERE s.EVENT_NAME = 'wait/io/socket/sql/client_connection' AND s.PORT > 0
+    AND COALESCE(t.PROCESSLIST_COMMAND, '') NOT LIKE 'Binlog Dump%'"""
+"""The LIMIT materializes the threads. A lookup in the table itself scans all of them."""
+_TRANSACTIONS = """SELECT THREAD_ID AS thread, TIMER_WAIT AS age FROM performance_schema.events_transactions_current
+    WHERE STATE = 'ACTIVE' AND AUTOCOMMIT = 'NO'"""
+_STATEMENTS = """SELECT THREAD_ID AS thread, TIMER_START AS began, TIMER_END AS ended,
+    EVENT_NAME IN ('statement/sql/commit', 'statement/sql/rollback') AS concluded,
+    THREAD_ID = PS_CURRENT_THREAD_ID() AS own FROM performance_schema.events_statements_current
+    WHERE NESTING_EVENT_LEVEL = 0 AND TIMER_END IS NOT NULL"""
+_PICOSECOND = 1e-12
+_TIMER_RANGE = 2**64
+
+
+def plain_address(text: str) -> str:
+    """Return one spelling of an IP address, without brackets, zone or IPv6 mapping."""
+    address = ipaddress.ip_address(text.partition("%")[0].strip("[]"))
+    return str(getattr(address, "ipv4_mapped", None) or address)
+
+
+def read(session: Session) -> list[Activity]:
+    """Return the TCP sessions, longest idle first.
+
+    The locks are read first. So a session that is idle and had no write lock has sent the reply to its last COMMIT.
+    """
+    locks, transactions, sessions, statements = (
+        session.query(query, within=WITHIN) for query in (_LOCKS, _TRANSACTIONS, _SESSIONS, _STATEMENTS)
+    )
+    held = {(row["thread"], bool(row["granted"])) for row in locks}
+    # With completion_type=CHAIN, an empty transaction follows each COMMIT.
+    concluded = {row["thread"] for row in statements if row["concluded"]}
+    ages = {row["thread"]: (row["age"] or 0) * _PICOSECOND for row in transactions if row["thread"] not in concluded}
+    last = {row["thread"]: row for row in statements}
+    now = next((row["began"] for row in statements if row["own"]), None)
+
+    def seconds_in_state(row: Row) -> float:
+        if now is None or row["thread"] not in last:
+            return float(row["seconds"] or 0)
+        # The timer wraps around after 213 days. A statement that began since the sessions were read ends after now.
+        difference = (now - last[row["thread"]]["ended" if row["sleeps"] else "began"]) % _TIMER_RANGE
+        return float(difference * _PICOSECOND if difference < _TIMER_RANGE // 2 else 0.0)
+
+    found = [
+        Activity(
+            id=int(row["id"] or 0),
+            thread=int(row["thread"]),
+            user=str(row["user"] or ""),
+            address=plain_address(row["ip"]),
+            port=int(row["port"]),
+            idle_for=seconds_in_state(row) if row["sleeps"] else None,
+            busy_for=ages.get(row["thread"], 0.0 if row["sleeps"] else seconds_in_state(row)),
+            in_transaction=row["thread"] in ages,
+            writes=(row["thread"], True) in held,
+            at_gate=(row["thread"], False) in held,
+            concluded=row["thread"] in concluded,
+        )
+        for row in sessions
+    ]
+    return sorted(found, key=lambda each: -(each.idle_for or 0.0))
+
+
+def autocommits(session: Session, client: Activity) -> bool:
+    """Return whether the client's current statement is a transaction of its own."""
+    query = (
+        "SELECT VARIABLE_VALUE AS value FROM performance_schema.variables_by_thread"
+        " WHERE THREAD_ID = %s AND VARIABLE_NAME = 'autocommit'"
+    )
+    return not client.in_transaction and session.one(query, (client.thread,), within=WITHIN).get("value") == "ON"
