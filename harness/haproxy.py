@@ -43,6 +43,7 @@ def parse_servers(state: str) -> list[Server]:
             checked=bool(int(row["srv_check_state"]) & _CHECK_CONFIGURED),
         )
         for row in rows
+        if row["srv_name"] != ":pause"
     ]
 
 

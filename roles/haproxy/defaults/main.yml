@@ -9,6 +9,7 @@ haproxy_listen_addresses: []
 haproxy_writer_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_writer_port') }}"
 haproxy_reader_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_reader_port') }}"
 haproxy_max_connections: 4096
+haproxy_wait_for_primary: 15.0
 
 # --- the report for the managers; -1 and "" derive the values ---
 haproxy_report_port: -1

@@ -19,6 +19,8 @@ from typing import Any
 TIMEOUT = 3.0
 MYSQL_PROTOCOL_VERSION, MYSQL_ERROR_PACKET = 10, 0xFF
 OPEN, REFUSED, UNREACHABLE = "open", "refused", "unreachable"
+PAUSE = ":pause"
+"""The server that only delays retries. It is the last of its backend."""
 Endpoint = tuple[str, int]
 
 
@@ -72,9 +74,9 @@ def parse_config(text: str) -> Config:
             config.socket = words[1]
         elif keyword == "server-state-file":
             config.state_file = words[0]
-        elif keyword == "bind" and section != "report":
+        elif keyword == "bind" and section not in ("report", "pause"):
             config.binds.setdefault(section, []).append(parse_endpoint(words[0]))
-        elif keyword == "server":
+        elif keyword == "server" and words[0] != PAUSE:
             name, address, *options = words
             number = 1 + sum(server.backend == section for server in config.servers)
             weight = int(options[options.index("weight") + 1]) if "weight" in options else 1
@@ -131,6 +133,8 @@ def status(config: Config) -> dict[str, Any]:
     info = dict(line.split(": ", 1) for line in ask(config, "show info").splitlines() if ": " in line)
     backends: dict[str, dict[str, Any]] = {}
     for row in csv.DictReader(ask(config, "show stat -1 4 -1").removeprefix("# ").splitlines()):
+        if row["svname"] == PAUSE:
+            continue
         backends.setdefault(row["pxname"], {})[row["svname"]] = {
             "up": row["status"].startswith(("UP", "no check")),
             "status": row["status"],

@@ -72,6 +72,10 @@ argument_specs:
           - Seconds after which a connection to a database host that no longer responds is closed, where no health check
             closes it sooner.
         type: int
+      haproxy_wait_for_primary:
+        description:
+          - About how many seconds a new connection waits while there is no primary. With V(0), it is closed at once.
+        type: float
       haproxy_packages:
         description:
           - The packages of HAProxy and Python. With an empty list nothing is installed, and the user C(haproxy) must exist.

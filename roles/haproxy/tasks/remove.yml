@@ -20,4 +20,5 @@
   loop:
     - "{{ __haproxy_run_prefix }}.sock"
     - "{{ __haproxy_run_prefix }}.state"
+    - "{{ __haproxy_run_prefix }}.pause"
     - "{{ __haproxy_config }}"

@@ -93,6 +93,7 @@ class Member:
     def __init__(self, name: str, address: str = "127.0.0.1") -> None:
         self.name, self.address = name, address
         self.passes: set[str] = set()
+        self.suspended = False
         self.requests: set[str] = set()
         self.answering = threading.Event()
         self.answering.set()
@@ -113,6 +114,8 @@ class Member:
             self.requests.add(request[1])
             self.answering.wait()
             status = "200 OK" if request[1].partition("?")[0] in self.passes else "503 Service Unavailable"
+            if self.suspended and "x-haproxy-server-state:" in map(str.lower, request):
+                status = "423 Locked"
             connection.sendall(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())
 
     def release(self) -> None:
@@ -153,6 +156,7 @@ class Instance:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
+        directory.chmod(0o755)
         self.file = directory / "test.cfg"
         self._program = program()
         self._process: subprocess.Popen[bytes] | None = None
@@ -170,11 +174,13 @@ class Instance:
             "haproxy_max_connections": 200,
             "haproxy_check_interval": 0.3,
             "haproxy_check_failures": 5,
+            "haproxy_wait_for_primary": 0.5,
             "__haproxy_plan": {
                 "listen_addresses": addresses,
                 "servers": [member.server() for member in members],
                 "report": {"address": "127.0.0.1", "port": self.report, "path": "/test/report"},
             },
+            "__haproxy_instance": "test",
             "__haproxy_run_directory": self.directory,
             "__haproxy_run_prefix": self.directory / "test",
             "__haproxy_version": ".".join(version.split(".")[:2]),

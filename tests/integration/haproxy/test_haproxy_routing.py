@@ -82,6 +82,31 @@ def test_only_the_open_write_port_serves_when_every_backend_is_up(haproxy: Insta
         assert Counter(pool.map(peer, [haproxy.writer] * 200)) == {"db3/write": 200}
 
 
+@pytest.mark.parametrize(("seconds", "reached"), [(15, "db3/write"), (0, "")])
+def test_new_connections_wait_for_a_primary(stopped: Instance, members: list[Member], seconds, reached) -> None:
+    stopped.configure(members[:3], haproxy_wait_for_primary=seconds)
+    stopped.start()
+    stopped.wait(primary=["db1"], replicas=["db2", "db3"])
+    members[0].write.close()
+    members[0].passes = set()
+    with ThreadPoolExecutor(30) as pool:
+        peers = pool.map(peer, [stopped.writer] * 30)
+        stopped.wait(primary=[])
+        members[2].write.open()
+        assert Counter(peers) == {reached: 30}
+
+
+def test_suspended_connections_stay_open(haproxy: Instance, members: list[Member]) -> None:
+    client = Client(haproxy.writer)
+    members[1].passes = {"/primary"}
+    haproxy.wait(primary=["db1", "db2"])
+    members[0].suspended, members[0].passes, members[1].passes = True, set(), set()
+    haproxy.wait(primary=["db1"])
+    assert client.peer() == "db1/write"
+    members[0].suspended = False
+    assert client.socket.recv(1) == b""
+
+
 def test_a_mark_down_closes_the_connections_to_the_old_primary(haproxy: Instance, members: list[Member]) -> None:
     client = Client(haproxy.writer)
     assert client.peer() == "db1/write"
