@@ -17,13 +17,20 @@
         required_topology: innodb_cluster
         required_unless_set: mysql_ha_router_password
         required_instead: >-
-          Run the playbook lossless.mysql_ha.haproxy instead. To remove the Routers of a dissolved group, give each of
+          Run the playbook lossless.mysql_ha.haproxy instead, or set mysql_ha_connection_sharing.
+          To remove the Routers of a dissolved group, give each of
           router_instances the state absent.
         # Removal needs no group. The role validates the instances.
         router_removes: >-
           {{ 'absent' in ([router_instances | default('')] + query('lossless.mysql_ha.hosts', 'application', skippable=true)
              | map('extract', hostvars) | map(attribute='router_instances', default='') | list) | string }}
-      when: not router_removes
+        router_shares: >-
+          {%- set found = [] -%}
+          {%- for host in query('lossless.mysql_ha.hosts', 'application', skippable=true) -%}
+          {%- set _ = found.append(lookup('lossless.mysql_ha.value', 'mysql_ha_connection_sharing', host=host)) -%}
+          {%- endfor -%}
+          {{ found is any }}
+      when: not (router_removes or router_shares)
 
 - name: Deploy MySQL Router on the application hosts
   hosts: "{{ query('lossless.mysql_ha.hosts', 'application') }}"

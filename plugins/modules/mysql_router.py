@@ -66,6 +66,23 @@ options:
     description: Additional settings, keyed by C(section.option) as for C(--conf-set-option).
     type: dict
     default: {}
+  connection_sharing:
+    description: Whether idle clients give up their server connections. Needs Router 8.4.
+    type: bool
+    default: false
+  destinations:
+    description:
+      - For a semi-sync cluster, the endpoints of its load balancer. Router then needs no account, but O(tls_cert).
+    type: dict
+    suboptions:
+      read_write:
+        description: The writer endpoint, as C(host:port).
+        type: str
+        required: true
+      read_only:
+        description: The reader endpoint.
+        type: str
+        required: true
   program:
     description: The name or path of C(mysqlrouter).
     type: str
@@ -125,7 +142,13 @@ import dataclasses
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.router.plan import Sidecar
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.router.run import Target, absent, present
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.router.run import (
+    Target,
+    absent,
+    present,
+    present_static,
+    remove_files,
+)
 
 SPEC = {
     **glue.LOGIN_SPEC,
@@ -143,6 +166,11 @@ SPEC = {
     "tls_cert": {"type": "path", "default": ""},
     "tls_key": {"type": "path", "default": "", "no_log": False},
     "options": {"type": "dict", "default": {}},
+    "connection_sharing": {"type": "bool", "default": False},
+    "destinations": {
+        "type": "dict",
+        "options": {"read_write": {"type": "str", "required": True}, "read_only": {"type": "str", "required": True}},
+    },
     "program": {"type": "str", "default": "mysqlrouter"},
 }
 
@@ -152,9 +180,17 @@ def work(params, check_mode, warn):
     sidecar = Sidecar(**{field.name: params[field.name] for field in dataclasses.fields(Sidecar)})
     target = Target(params["cluster"], glue.members(params), glue.login(params), params["connect_timeout"])
     if params["state"] == "absent":
-        existed = absent(sidecar, target, warn, check_only=check_mode)
+        if params["destinations"]:
+            existed = remove_files(sidecar, check_only=check_mode)
+        else:
+            existed = absent(sidecar, target, warn, check_only=check_mode)
         return glue.Outcome(existed, {}, f"{sidecar.directory}\n" if existed else "")
-    found = present(sidecar, target, params["program"], check_only=check_mode)
+    if params["destinations"]:
+        found = present_static(
+            sidecar, params["destinations"], target.login.ca, params["program"], check_only=check_mode
+        )
+    else:
+        found = present(sidecar, target, params["program"], check_only=check_mode)
     why = found["bootstrapped"]
     return glue.Outcome(bool(why), found, after=why and f"bootstrapped, because {why}\n")
 

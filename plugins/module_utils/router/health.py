@@ -16,12 +16,15 @@ from typing import Optional, Sequence
 
 from ..config_file import read_private
 from ..errors import HaError
+from ..mysql_errors import ER
 from ..server.session import Login, Session
 from . import cluster
 from .plan import READ_ONLY, READ_WRITE
 from .run import RECORD
 
 _WITHIN = 3.0
+_NO_ACCOUNT = "lossless_router_check"
+"""A Router in front of HAProxy has no account. Only a server can refuse this one."""
 _SERVER_STATE = """SELECT CONCAT(MEMBER_HOST, ':', MEMBER_PORT) AS address, MEMBER_STATE AS state, MEMBER_ROLE AS role,
     @@GLOBAL.super_read_only AS read_only FROM performance_schema.replication_group_members
     WHERE MEMBER_ID = @@GLOBAL.server_uuid"""
@@ -38,6 +41,8 @@ def check(route: str, endpoint: str, login: Login) -> tuple[bool, str]:
         with opened as session:
             server = session.one(_SERVER_STATE, within=_WITHIN)
     except HaError as error:
+        if login.user == _NO_ACCOUNT and getattr(error, "errno", 0) == ER.ACCESS_DENIED:
+            return True, "a server answers"
         return False, error.message
     serves = server.get("state") == "ONLINE" and not (route == READ_WRITE and server["read_only"])
     return serves, " ".join(str(server.get(key, "?")) for key in ("address", "state", "role"))
@@ -54,7 +59,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     except HaError as error:
         sys.stderr.write(f"{error}\n")
         return 2
-    login = Login(record["user"], record["password"], ca=record["ca"])
+    login = Login(record.get("user", _NO_ACCOUNT), record.get("password", ""), ca=record["ca"])
     found = {route: check(route, record["endpoints"][route], login) for route in (READ_WRITE, READ_ONLY)}
     for route, (serves, detail) in found.items():
         sys.stdout.write(f"{'ok  ' if serves else 'FAIL'} {route} {record['endpoints'][route]}: {detail}\n")

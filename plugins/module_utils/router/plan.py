@@ -13,6 +13,7 @@ READ_WRITE, READ_ONLY, SPLIT = "read_write", "read_only", "split"
 _SECTIONS = {READ_WRITE: "rw", READ_ONLY: "ro", SPLIT: "rw_split"}
 _ROUTES = {READ_WRITE: (0, "mysql.sock"), READ_ONLY: (1, "mysqlro.sock"), SPLIT: (4, "mysqlsplit.sock")}
 _SPLITS = (8, 2)
+_SHARES = (8, 4)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +31,7 @@ class Sidecar:
     tls_cert: str = ""
     tls_key: str = ""
     options: Mapping[str, object] = dataclasses.field(default_factory=dict)
+    connection_sharing: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,6 +76,14 @@ def objections(sidecar: Sidecar, router: Sequence[int], cluster: Cluster, name: 
         yield Reason(
             "router_account_too_strong", message, next_step="Set login_user to an account with the duty router."
         )
+    yield from local_objections(sidecar, router)
+
+
+def local_objections(sidecar: Sidecar, router: Sequence[int]) -> Iterator[Reason]:
+    """Yield the reasons that do not depend on the cluster."""
+    if sidecar.connection_sharing and tuple(router) < _SHARES:
+        message = f"Router {'.'.join(map(str, router))} cannot share connections"
+        yield Reason("router_too_old", message, next_step="Install Router 8.4 or later, which also serves MySQL 8.0.")
     if not _is_loopback(sidecar.bind_address):
         message = f"{sidecar.bind_address} is not a loopback address"
         yield Reason("router_not_local", message, next_step="Give each application host a Router of its own.")
@@ -114,9 +124,7 @@ def arguments(sidecar: Sidecar, router: Sequence[int], account: str, ca: str) ->
     if sidecar.tls_cert:
         found += [f"--client-ssl-cert={sidecar.tls_cert}", f"--client-ssl-key={sidecar.tls_key}"]
     options = {
-        "DEFAULT.max_total_connections": sidecar.max_connections,
-        # All clients share one address, so a hundred probes that do not log in would lock the application out.
-        "DEFAULT.max_connect_errors": 4294967295,
+        **_connection_options(sidecar),
         # A hung primary keeps Router from querying the others for this long. The defaults are 5 and 30.
         "metadata_cache:bootstrap.connect_timeout": 1,
         "metadata_cache:bootstrap.read_timeout": 1,
@@ -124,6 +132,52 @@ def arguments(sidecar: Sidecar, router: Sequence[int], account: str, ca: str) ->
         **sidecar.options,
     }
     return found + [f"--conf-set-option={name}={value}" for name, value in options.items()]
+
+
+def _connection_options(sidecar: Sidecar) -> dict[str, object]:
+    options: dict[str, object] = {
+        "DEFAULT.max_total_connections": sidecar.max_connections,
+        # All clients share one address, so a hundred probes that do not log in would lock the application out.
+        "DEFAULT.max_connect_errors": 4294967295,
+    }
+    if sidecar.connection_sharing:
+        options["connection_pool.max_idle_server_connections"] = 64
+        for route in (READ_WRITE, READ_ONLY):
+            section = f"routing:bootstrap_{_SECTIONS[route]}"
+            options |= {f"{section}.connection_sharing": 1, f"{section}.connection_sharing_delay": 0}
+    return options
+
+
+def static_config(sidecar: Sidecar, destinations: Mapping[str, str], ca: str) -> str:
+    """Return the configuration of a Router with one destination for each route. The sections are a bootstrap's."""
+    sections: dict[str, dict[str, object]] = {
+        "DEFAULT": {
+            "logging_folder": "",
+            "runtime_folder": sidecar.directory,
+            "data_folder": sidecar.directory,
+            "client_ssl_mode": "PREFERRED",
+            "client_ssl_cert": sidecar.tls_cert,
+            "client_ssl_key": sidecar.tls_key,
+            "server_ssl_mode": "REQUIRED",
+            **({"server_ssl_verify": "VERIFY_IDENTITY", "server_ssl_ca": ca} if ca else {}),
+        }
+    }
+    for route, endpoint in endpoints(sidecar, ()).items():
+        address, _colon, port = endpoint.rpartition(":")
+        sections[f"routing:bootstrap_{_SECTIONS[route]}"] = {
+            **({"socket": endpoint} if sidecar.socket_directory else {"bind_address": address, "bind_port": port}),
+            "destinations": destinations[route],
+            "routing_strategy": "first-available",
+            "protocol": "classic",
+        }
+    for name, value in {**_connection_options(sidecar), **sidecar.options}.items():
+        section, _dot, option = name.rpartition(".")
+        if not section.startswith("metadata_cache"):
+            sections.setdefault(section or "DEFAULT", {})[option] = value
+    return "\n".join(
+        f"[{name}]\n" + "".join(f"{option} = {value}\n" for option, value in options.items())
+        for name, options in sections.items()
+    )
 
 
 def why_bootstrap(desired_digest: str, current_digest: str, cluster: Cluster, remembered: Sequence[str]) -> str:

@@ -10,7 +10,7 @@ import os
 import re
 import shutil
 import urllib.parse
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Mapping, Sequence
 
 from .. import commands, durable_file, openssl
 from ..errors import HaError
@@ -46,7 +46,7 @@ def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool)
     :raises HaError: a refusal, or ``router_failed``, which leaves an existing instance unchanged.
     """
     program, login = shutil.which(program) or program, target.login
-    release = version_tuple("".join(re.findall(r"Ver (\S+)", _run_router(program, ["--version"]))))
+    release = _release(program)
     seen = target.read_cluster(sidecar)
     reasons = tuple(plan.objections(sidecar, release, seen, target.name))
     if reasons:
@@ -65,12 +65,47 @@ def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool)
         _run_router(program, [server, *arguments], f"{login.password}\n" * 2)
         values = {"digest": digest, "endpoints": endpoints, "user": login.user, "password": login.password}
         durable_file.replace(record, json.dumps({**values, "ca": login.ca if sidecar.tls_cert else ""})).close()
-    newest = max(map(_changed_at, (config, program, login.ca, sidecar.tls_cert)))
-    restart = bool(why) or newest > _changed_at(os.path.join(sidecar.directory, PID))
+    restart = bool(why) or _is_outdated(sidecar, program, login.ca)
     if restart and sidecar.tls_cert and not check_only:
         with open(sidecar.tls_cert, encoding="utf-8") as file:
             cluster.record_certificate(seen, login, sidecar, openssl.expiry(file.read()))
     return {"bootstrapped": why, "restart": restart, "endpoints": endpoints, "version": ".".join(map(str, release))}
+
+
+def present_static(
+    sidecar: Sidecar, destinations: Mapping[str, str], ca: str, program: str, *, check_only: bool
+) -> dict[str, Any]:
+    """Configure an instance in front of a load balancer. It needs no account and no metadata.
+
+    :raises HaError: a refusal, or ``router_failed``.
+    """
+    program = shutil.which(program) or program
+    release = _release(program)
+    if reasons := tuple(plan.local_objections(sidecar, release)):
+        raise Refusal(reasons).as_error()
+    text, endpoints = plan.static_config(sidecar, destinations, ca), plan.endpoints(sidecar, ())
+    config, record = (os.path.join(sidecar.directory, name) for name in (CONFIG, RECORD))
+    values = {"digest": hashlib.sha256(text.encode()).hexdigest(), "endpoints": endpoints, "ca": ca}
+    changed = "its options have changed" if durable_file.read_json_or_empty(record) != values else ""
+    why = changed if os.path.exists(config) else "it is new"
+    if why and not check_only:
+        os.makedirs(sidecar.directory, mode=0o700, exist_ok=True)
+        shutil.chown(sidecar.directory, sidecar.owner)
+        durable_file.replace(config, text).close()
+        os.lchown(config, os.stat(sidecar.directory).st_uid, -1)
+        durable_file.replace(record, json.dumps(values)).close()
+    restart = bool(why) or _is_outdated(sidecar, program, ca)
+    return {"bootstrapped": why, "restart": restart, "endpoints": endpoints, "version": ".".join(map(str, release))}
+
+
+def _release(program: str) -> tuple[int, ...]:
+    return version_tuple("".join(re.findall(r"Ver (\S+)", _run_router(program, ["--version"]))))
+
+
+def _is_outdated(sidecar: Sidecar, program: str, ca: str) -> bool:
+    """Return whether a file has changed since the instance started."""
+    newest = max(map(_changed_at, (os.path.join(sidecar.directory, CONFIG), program, ca, sidecar.tls_cert)))
+    return newest > _changed_at(os.path.join(sidecar.directory, PID))
 
 
 def absent(sidecar: Sidecar, target: Target, warn: Callable[[str], None], *, check_only: bool) -> bool:
@@ -85,10 +120,14 @@ def absent(sidecar: Sidecar, target: Target, warn: Callable[[str], None], *, che
         warn(
             f"cannot unregister this Router; if the cluster still exists, its metadata still lists it: {error.message}"
         )
+    return remove_files(sidecar, check_only=check_only) or registered
+
+
+def remove_files(sidecar: Sidecar, *, check_only: bool) -> bool:
     exists = os.path.exists(os.path.join(sidecar.directory, CONFIG))
     if exists and not check_only:
         shutil.rmtree(sidecar.directory)
-    return exists or registered
+    return exists
 
 
 def _run_router(program: str, arguments: Sequence[str], stdin: str = "") -> str:

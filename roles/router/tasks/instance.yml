@@ -25,13 +25,15 @@
           {{ '/run/mysqlrouter-' ~ __router_instance.name if __router_instance.sockets | default(false) | bool else '' }}
         max_connections: "{{ __router_instance.max_connections | default(omit) }}"
         options: "{{ __router_instance.options | default(omit) }}"
+        connection_sharing: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_connection_sharing') }}"
+        destinations: "{{ __router_destinations if __router_is_static else omit }}"
         tls_cert: "{{ __router_tls }}/cert.pem"
         tls_key: "{{ __router_tls }}/key.pem"
         ca_cert: "{{ __router_tls }}/ca.pem"
         cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
         members: "{{ query('lossless.mysql_ha.members') }}"
         login_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_router_user') }}"
-        login_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_router_password') }}"
+        login_password: "{{ omit if __router_is_static else lookup('lossless.mysql_ha.value', 'mysql_ha_router_password') }}"
       register: __router_made
       vars:
         ansible_python_interpreter: "{{ server_python }}"

@@ -25,6 +25,15 @@
         __router_names: >-
           {{ __router_instances | map(attribute='name', default='') | select('match', '[A-Za-z0-9_][A-Za-z0-9_.-]*$') }}
 
+    - name: Check that this host has HAProxy
+      ansible.builtin.assert:
+        that: inventory_hostname in query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true)
+        fail_msg: >-
+          With semi-sync, mysql_ha_connection_sharing needs HAProxy on {{ inventory_hostname }}. Add that host to the group
+          mysql_haproxy, and run the playbook lossless.mysql_ha.site.
+        quiet: true
+      when: __router_is_static
+
     - name: Install MySQL Router
       ansible.builtin.include_tasks: install.yml
 

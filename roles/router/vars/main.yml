@@ -21,3 +21,9 @@ __router_ports: >-
   {%- endfor -%}
   {%- endfor -%}
   {{ found }}
+# With semi-sync, Router's only destination is the HAProxy of its own host.
+__router_is_static: >-
+  {{ lookup('lossless.mysql_ha.value', 'mysql_ha_connection_sharing') and not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') }}
+__router_destinations:
+  read_write: "127.0.0.1:{{ haproxy_writer_port | default(lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_writer_port')) }}"
+  read_only: "127.0.0.1:{{ haproxy_reader_port | default(lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_reader_port')) }}"
