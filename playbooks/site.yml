@@ -240,7 +240,24 @@
   roles:
     - role: lossless.mysql_ha.haproxy
 
-- name: Create the applications' databases and users
+- name: Deploy MySQL Router in front of HAProxy, where the inventory asks for connection sharing
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'application', optional=true, stand_in=false, skippable=true, reachable=true, topology='semi_sync') }}"
+  gather_facts: false
+  become: true
+  serial: 1
+  any_errors_fatal: true
+  tasks:
+    - name: Deploy MySQL Router
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_connection_sharing')
+      block:
+        - name: Skip what check mode cannot predict
+          ansible.builtin.import_tasks: tasks/end_check_mode_on_new_hosts.yml
+
+        - name: Run the role router
+          ansible.builtin.include_role:
+            name: lossless.mysql_ha.router
+
+- name: Create the applications' databases and users, and deploy mysqld_exporter
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true, reachable=true) }}"
   gather_facts: false
   become: true
@@ -257,6 +274,11 @@
           tags: [mysql_ha_applications]
       tags: [mysql_ha_applications]
       when: query('lossless.mysql_ha.value', 'mysql_ha_databases', 'mysql_ha_users') is any
+
+    - name: Deploy mysqld_exporter, where the inventory has its port
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.exporter
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_exporter_port') > 0
 
 - name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true, reachable=true) }}"

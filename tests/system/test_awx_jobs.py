@@ -85,7 +85,7 @@ def test_live_primary_is_replaced_while_its_disk_hangs_and_the_replicas_are_full
         faults.enter_context(manager.manager_paused(cluster))
         for name in set(tower.names) - {old}:
             faults.enter_context(obstacles.connections_full(cluster, name))
-        faults.callback(cluster.hosts.heal)
+        faults.callback(cluster.hosts.heal, old, "disk_hung")
         cluster.hosts.inject(old, "disk_hung")
         with pytest.raises(AssertionError, match=f"mysql_ha_replace_primary={old}"):
             tower.launch("failover")
@@ -113,6 +113,7 @@ def test_backups(tower):
 def test_maintenance_jobs(tower):
     for job in ("validate", "layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
+    tower.launch("monitoring")
     tower.launch("rolling_restart", mysql_ha_reboot="no")
     tower.launch("rebuild", mysql_ha_rebuild=min(set(tower.names) - {tower.cluster.primary().name}))
     with pytest.raises(AssertionError, match="ca_step_out_of_order"):
