@@ -13,7 +13,10 @@ from benchmarks import (
     backup_full,
     backup_stream,
     binlog_keys,
+    client_errors,
     clone,
+    cold_cache,
+    connection_sharing,
     consistency,
     emergency_failover,
     false_failover,
@@ -89,6 +92,9 @@ BENCHMARKS: Mapping[str, Entry] = {
         "the same versus release 0.2.0, also with 2,000 idle connections",
         runs=acknowledger_cost.RUNS,
     ),
+    client_errors.NAME: Entry(client_errors.run, "errors of clients without retries, versus release 0.2.0", 3),
+    connection_sharing.NAME: Entry(connection_sharing.run, "latency of Router with connection sharing versus HAProxy"),
+    cold_cache.NAME: Entry(cold_cache.run, "read latency on a new primary, cold and warmed (by name)", 0, runs=1),
     write_port_cost.NAME: Entry(write_port_cost.run, "throughput through the write port versus MySQL's own port"),
     group_replication.NAME: Entry(
         group_replication.run, "manager_failover alternating with Group Replication's failover (runs only by name)", 0

@@ -16,7 +16,7 @@ from harness.cluster import Cluster
 
 CURRENT = "current"
 HEALTH_UNIT = "lossless-mysql-ha-health"
-_UNRELEASED_KEYS = ("max_write_stall", "failure_timeout")
+_UNRELEASED_KEYS = ("max_write_stall", "failure_timeout", "warm_up_timeout")
 _LIBRARY = Path("/usr/lib/lossless-mysql-ha-baseline")
 
 
@@ -32,7 +32,10 @@ def use(cluster: Cluster, release: str) -> None:
             drop_in = Path(f"/run/systemd/system/{unit}.service.d/baseline.conf")
             write = f"mkdir -p {drop_in.parent}; printf '[Service]\\nEnvironment=PYTHONPATH={_LIBRARY}\\n' >{drop_in}"
             cluster.hosts.run(host, "sh", "-ec", f"rm -f {drop_in}" if release == CURRENT else write)
-        cluster.hosts.run(host, "sh", "-ec", f"systemctl daemon-reload; systemctl restart {' '.join(units)}")
+        # Not a restart, in which a keeper would leave its connections to a release that cannot resume them.
+        cluster.hosts.run(
+            host, "sh", "-ec", 'systemctl stop "$@"; systemctl daemon-reload; systemctl start "$@"', "-", *units
+        )
     cluster.repair()
 
 

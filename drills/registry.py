@@ -25,7 +25,7 @@ from drills.large import MEGABYTES
 from drills.lifecycle import journey
 from drills.lifecycle import run as lifecycle
 from drills.operations import run as operations
-from drills.operations import update
+from drills.operations import unnoticed, update
 from drills.overload import run as overload
 from drills.power import mutants as power_mutants
 from drills.power import run as power
@@ -261,7 +261,17 @@ def _maintenance() -> Iterator[Drill]:
             )
     for name, drill in operations.DRILLS.items():
         needs, layout = (NOTHING, RELEASED_COMPANION) if name == update.NAME else (MANAGER, MAIN)
-        yield Drill(name, drill.description, MAINTENANCE, _operation, drill.cases, drill.mutants, needs, layout)
+        yield Drill(
+            name,
+            drill.description,
+            MAINTENANCE,
+            _operation,
+            drill.cases,
+            drill.mutants,
+            needs,
+            layout,
+            haproxy=name == unnoticed.NAME,
+        )
     yield Drill(alerts.NAME, alerts.DESCRIPTION, MAINTENANCE, lambda _o: alerts.run(_open()), needs=CLUSTER)
     for name, (description, cases) in lifecycle.DRILLS.items():
         yield Drill(

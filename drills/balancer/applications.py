@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -10,30 +9,25 @@ from pathlib import Path
 
 from drills.balancer.judge import Write
 from drills.errors import DrillError
+from harness.applications.programs import java_with_hikari
 from harness.cluster import Cluster
 from harness.manager import APPLICATION_HOST
-from harness.packages import install
 from harness.sysbench import command as sysbench_command
 
 SCHEMA = "lossless_drill"
 POOL_TABLE, SYSBENCH_TABLE = f"{SCHEMA}.pool", f"{SCHEMA}.sbtest1"
 SYSBENCH_USER = "lossless_drill_sysbench"
-_JARS = [f"/usr/share/java/{name}.jar" for name in ("HikariCP", "mariadb-java-client", "slf4j-api", "slf4j-nop")]
 
 
 class Pool:
     """``with Pool(...) as pool``: Pool.java, writing through the sidecar's loopback address with verified TLS."""
 
     def __init__(self, cluster: Cluster, port: int, directory: Path) -> None:
-        if not shutil.which("javac"):
-            install("default-jdk-headless")
-        if not all(Path(jar).exists() for jar in _JARS):
-            install("libhikaricp-java", "libmariadb-java", "libslf4j-java")
         self._password = cluster.access.writer.password
         self._log, self._errors = directory / "pool.log", directory / "pool.stderr"
         self._command = [
             *cluster.hosts.network_of(APPLICATION_HOST),
-            *("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", ":".join(_JARS)),
+            *java_with_hikari(),
             str(Path(__file__).with_name("Pool.java")),
             f"jdbc:mariadb://127.0.0.1:{port}/?useSsl=true&serverSslCert={cluster.access.ca}",
             *(cluster.access.writer.user, POOL_TABLE),

@@ -18,6 +18,7 @@ from drills.operations import (
     rebuild,
     rolling_restart,
     settings_lost,
+    unnoticed,
     update,
 )
 from drills.operations.stage import SCHEMA, Stage
@@ -57,6 +58,11 @@ DRILLS: Mapping[str, Drill] = {
         certificates.MUTANTS,
     ),
     "rolling_restart": Drill("Every host is rebooted under load", (rolling_restart.reboot,), rolling_restart.MUTANTS),
+    unnoticed.NAME: Drill(
+        "A stall, an update, new passwords and a rolling restart, beside five clients without retries and a report",
+        (unnoticed.maintenance,),
+        unnoticed.MUTANTS,
+    ),
     "many_tables": Drill(
         "Clone, deployment, failover, backup, verification and consistency check with 20,000 tables",
         (many_tables.tenants,),
@@ -105,6 +111,7 @@ TITLES = {
     "progress": "Long jobs show their progress and an estimate",
     "refusal": "The playbook refuses, and says what to do",
     "failover": "A lost primary gets a proven failover",
+    "unnoticed": "The applications see no error, but for one harmless error per connection in a switchover",
     "pause": "Writes continued",
     "flawless": "No connection and no commit failed",
     "rows": "Every acknowledged row is on every server",
