@@ -6,22 +6,24 @@
 
 from __future__ import annotations
 
+import functools
 import ipaddress
+from typing import Collection
 
 from ..server.session import Row, Session
 from .plan import Activity
+
+Peer = tuple[str, int]
 
 WITHIN = 2.0
 _LOCKS = """SELECT DISTINCT OWNER_THREAD_ID AS thread, LOCK_STATUS = 'GRANTED' AS granted
     FROM performance_schema.metadata_locks WHERE (OBJECT_TYPE = 'GLOBAL' AND LOCK_TYPE = 'INTENTION_EXCLUSIVE')
     OR (LOCK_STATUS = 'GRANTED' AND (OBJECT_TYPE = 'COMMIT' OR LOCK_TYPE LIKE 'SHARED_WRITE%'))"""
-_SESSIONS = """SELECT t.PROCESSLIST_ID AS id, t.THREAD_ID AS thread, t.PROCESSLIST_USER AS user, s.IP AS ip,
-    s.PORT AS port, t.PROCESSLIST_COMMAND <=> 'Sleep' AS sleeps, t.PROCESSLIST_TIME AS seconds
-    FROM performance_schema.socket_instances s JOIN (SELECT THREAD_ID, PROCESSLIST_ID, PROCESSLIST_USER,
-        PROCESSLIST_COMMAND, PROCESSLIST_TIME FROM performance_schema.threads LIMIT 1000000) t USING (THREAD_ID)
-    WHERE s.EVENT_NAME = 'wait/io/socket/sql/client_connection' AND s.PORT > 0
-    AND COALESCE(t.PROCESSLIST_COMMAND, '') NOT LIKE 'Binlog Dump%'"""
-"""The LIMIT materializes the threads. A lookup in the table itself scans all of them."""
+_PEERS = """SELECT THREAD_ID AS thread, IP AS ip, PORT AS port FROM performance_schema.socket_instances
+    WHERE EVENT_NAME = 'wait/io/socket/sql/client_connection' AND PORT > 0 AND THREAD_ID IS NOT NULL"""
+_SESSIONS = """SELECT PROCESSLIST_ID AS id, THREAD_ID AS thread, PROCESSLIST_USER AS user, PROCESSLIST_HOST AS host,
+    PROCESSLIST_COMMAND <=> 'Sleep' AS sleeps, PROCESSLIST_TIME AS seconds FROM performance_schema.threads
+    WHERE COALESCE(PROCESSLIST_COMMAND, '') NOT LIKE 'Binlog Dump%'"""
 _TRANSACTIONS = """SELECT THREAD_ID AS thread, TIMER_WAIT AS age FROM performance_schema.events_transactions_current
     WHERE STATE = 'ACTIVE' AND AUTOCOMMIT = 'NO'"""
 _STATEMENTS = """SELECT THREAD_ID AS thread, TIMER_START AS began, TIMER_END AS ended,
@@ -32,20 +34,30 @@ _PICOSECOND = 1e-12
 _TIMER_RANGE = 2**64
 
 
+@functools.lru_cache(maxsize=4096)
 def plain_address(text: str) -> str:
     """Return one spelling of an IP address, without brackets, zone or IPv6 mapping."""
     address = ipaddress.ip_address(text.partition("%")[0].strip("[]"))
     return str(getattr(address, "ipv4_mapped", None) or address)
 
 
-def read(session: Session) -> list[Activity]:
-    """Return the TCP sessions, longest idle first.
+def read_peers(session: Session) -> dict[int, Peer]:
+    """Return the client of each TCP session, by thread."""
+    return {row["thread"]: (plain_address(row["ip"]), row["port"]) for row in session.query(_PEERS, within=WITHIN)}
+
+
+def read(session: Session, threads: Collection[int]) -> list[Activity]:
+    """Return the sessions of these threads, longest idle first. Binlog readers are left out.
 
     The locks are read first. So a session that is idle and had no write lock has sent the reply to its last COMMIT.
     """
-    locks, transactions, sessions, statements = (
-        session.query(query, within=WITHIN) for query in (_LOCKS, _TRANSACTIONS, _SESSIONS, _STATEMENTS)
-    )
+    if not threads:
+        return []
+    # "+ 0" avoids the index, in which each lookup scans all threads.
+    chosen = f"THREAD_ID + 0 IN ({', '.join(map(str, threads))})"
+    queries = [_LOCKS, f"{_TRANSACTIONS} AND {chosen}", f"{_SESSIONS} AND {chosen}"]
+    queries.append(f"{_STATEMENTS} AND ({chosen} OR THREAD_ID = PS_CURRENT_THREAD_ID())")
+    locks, transactions, sessions, statements = session.batch([(query, ()) for query in queries], within=WITHIN)
     held = {(row["thread"], bool(row["granted"])) for row in locks}
     # With completion_type=CHAIN, an empty transaction follows each COMMIT.
     concluded = {row["thread"] for row in statements if row["concluded"]}
@@ -65,8 +77,7 @@ def read(session: Session) -> list[Activity]:
             id=int(row["id"] or 0),
             thread=int(row["thread"]),
             user=str(row["user"] or ""),
-            address=plain_address(row["ip"]),
-            port=int(row["port"]),
+            host=str(row["host"] or ""),
             idle_for=seconds_in_state(row) if row["sleeps"] else None,
             busy_for=ages.get(row["thread"], 0.0 if row["sleeps"] else seconds_in_state(row)),
             in_transaction=row["thread"] in ages,

@@ -16,7 +16,7 @@ REPLICA_PATIENCE = 5.0
 
 @dataclasses.dataclass(frozen=True)
 class Activity:
-    """What one client session is doing. ``thread`` is its ID in the Performance Schema, which grows with each login.
+    """What one client session is doing. ``thread`` is its ID in the Performance Schema.
 
     ``idle_for``: seconds since its last statement; None while one runs. ``busy_for``: the age of its transaction or
     statement. ``writes``: its transaction has changed or locked rows. ``at_gate``: it waits at the write gate.
@@ -26,8 +26,7 @@ class Activity:
     id: int
     thread: int
     user: str = ""
-    address: str = ""
-    port: int = 0
+    host: str = ""
     idle_for: Optional[float] = None
     busy_for: float = 0.0
     in_transaction: bool = False
@@ -43,7 +42,7 @@ class Activity:
         return self.idle_for is not None and self.idle_for >= seconds
 
     def __str__(self) -> str:
-        return f"{self.user}@{self.address} (session {self.id}, {self.busy_for:.0f} s)"
+        return f"{self.user}@{self.host} (session {self.id}, {self.busy_for:.0f} s)"
 
 
 def ends_on_primary(session: Activity, elapsed: float, limit: float, *, had_turn: bool) -> bool:

@@ -10,17 +10,16 @@ from ..server import client_sessions
 from ..server.deadline import Deadline
 from ..server.session import Session
 from . import activity, plan
+from .activity import Peer
 from .gate import WriteGate
 from .plan import Activity
-
-Peer = tuple[str, int]
 
 _POLL_EVERY = 0.002
 _REPLY_SECONDS = 0.15
 """Seconds in which a COMMIT that has released its locks is expected to reply."""
 _SINGLE_STEPS = 10
-"""For so many rounds, the gate closes again at once. Then it stays open, so that long transactions get through."""
-_OPEN_SECONDS = 0.01
+"""After so many rounds that ended no session, the gate stays open a little, for transactions of many statements."""
+_OPEN_SECONDS = 0.003
 _NAMED = 5
 
 
@@ -41,10 +40,9 @@ class Drain:
         """Prepare it, without affecting a client: find the persistent sessions, which outlast a request."""
         self._session, self._endpoints, self._limit = session, endpoints, limit
         self._request_seconds = limit / 4
-        self._peers = endpoints.peers()
-        self._ended: set[int] = set()
+        self._remaining: set[int] = set()
         self._interrupted: set[int] = set()
-        self._persistent = {each.thread for each in self._clients()}
+        self._persistent = self._routed_threads()
         if self._persistent:
             time.sleep(self._request_seconds)
         self._gate = WriteGate(session, connect, limit)
@@ -54,10 +52,11 @@ class Drain:
         # The switchover has the same limit for making the server read-only.
         self._endpoints.hold(self._request_seconds + 2 * self._limit + 1)
         requests = Deadline(self._request_seconds)
-        self._peers = self._endpoints.peers()
-        requests.wait_until(lambda: all(each.thread in self._persistent for each in self._clients()), 0.005)
+        self._remaining = self._routed_threads()
+        recent = self._remaining - self._persistent
+        requests.wait_until(lambda: not activity.read(self._session, recent), 0.01)
         try:
-            unfinished = self._end_sessions(requests) if self._clients() else []
+            unfinished = self._end_sessions(requests) if self._remaining else []
         finally:
             self._gate.remove()
         if not unfinished:
@@ -68,9 +67,9 @@ class Drain:
         self._gate.remove()
         self._endpoints.admit()
 
-    def _clients(self) -> list[Activity]:
-        found = activity.read(self._session)
-        return [each for each in found if (each.address, each.port) in self._peers and each.id not in self._ended]
+    def _routed_threads(self) -> set[int]:
+        routed = self._endpoints.peers()
+        return {thread for thread, peer in activity.read_peers(self._session).items() if peer in routed}
 
     def _end_sessions(self, requests: Deadline) -> list[Activity]:
         began, replies, steps = time.monotonic(), Deadline(_REPLY_SECONDS), 0
@@ -78,7 +77,7 @@ class Drain:
         had_turn: set[int] = set()
         while True:
             self._gate.close()
-            clients, elapsed = self._clients(), time.monotonic() - began
+            clients, elapsed = activity.read(self._session, self._remaining), time.monotonic() - began
             due = [
                 each
                 for each in clients
@@ -88,7 +87,7 @@ class Drain:
                 self._end(client)
             unfinished += [each for each in due if each.writes]
             had_turn |= {each.id for each in clients if each.writes}
-            left = [each for each in clients if each.id not in self._ended]
+            left = [each for each in clients if each.thread in self._remaining]
             if any(each.writes or each.at_gate for each in left):
                 replies.restart()
             only_readers = replies.over and requests.over and elapsed >= plan.PRIMARY_PATIENCE
@@ -96,8 +95,8 @@ class Drain:
                 for client in left if only_readers else ():
                     self._end(client)
                 return unfinished + left
-            # A killed statement must have left the gate before it opens.
-            if not due and any(each.at_gate for each in left):
+            steps = 0 if due else steps
+            if any(each.at_gate for each in left):
                 self._gate.open()
                 had_turn |= {each.id for each in left if each.at_gate}
                 steps += elapsed >= plan.PRIMARY_PATIENCE
@@ -109,4 +108,7 @@ class Drain:
         """End a session. An autocommit statement first gets error 1317: a lost connection would hide its outcome."""
         first = client.at_gate and client.id not in self._interrupted and activity.autocommits(self._session, client)
         client_sessions.end(self._session, client.id, within=activity.WITHIN, only_statement=first)
-        (self._interrupted if first else self._ended).add(client.id)
+        if first:
+            self._interrupted.add(client.id)
+        else:
+            self._remaining.remove(client.thread)

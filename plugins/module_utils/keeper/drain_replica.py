@@ -31,7 +31,7 @@ _POLL_EVERY = 0.05
 def drain(session: Session, is_spared: Callable[[str], bool], timeout: float) -> list[plan.Activity]:
     """End the present sessions between their transactions, and return those that are still busy after the timeout."""
     began = time.monotonic()
-    left = [each for each in activity.read(session) if not is_spared(each.user)]
+    left = [each for each in activity.read(session, activity.read_peers(session)) if not is_spared(each.user)]
     for _poll in Deadline(timeout).polls(_POLL_EVERY):
         if heartbeat.read_local_status(session, 0.0, within=activity.WITHIN).writable:
             raise HaError(
@@ -40,7 +40,7 @@ def drain(session: Session, is_spared: Callable[[str], bool], timeout: float) ->
                 next_step="Run the playbook again.",
             )
         threads, left = {each.thread for each in left}, []
-        for client in (each for each in activity.read(session) if each.thread in threads and not is_spared(each.user)):
+        for client in (each for each in activity.read(session, threads) if not is_spared(each.user)):
             if plan.ends_on_replica(client, time.monotonic() - began):
                 client_sessions.end(session, client.id, within=activity.WITHIN)
             else:

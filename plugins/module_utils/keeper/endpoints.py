@@ -5,8 +5,7 @@ from __future__ import annotations
 
 from typing import Mapping, Optional
 
-from ..drain.activity import plain_address
-from ..drain.primary import Peer
+from ..drain.activity import Peer, plain_address
 from . import hold_rules, write_port
 from .address import Vip
 from .port_rules import WritePort
