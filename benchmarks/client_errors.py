@@ -1,4 +1,4 @@
-"""The errors that applications without retries see in a switchover, a short stall and a crash, beside release 0.2.0."""
+"""What applications without retries see in a switchover, a short stall and a failover, beside release 0.2.0."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ def _applications(cluster: Cluster) -> dict[str, Application]:
     found = {f"real_{name}": Application(name, haproxy) for name in REAL}
     for path, endpoint in {"haproxy": haproxy, "vip": cluster.access.write_endpoint, "router": router.WRITER}.items():
         found[f"per_request_{path}"] = Application("per_request", endpoint, 100)
-        found[f"busy_{path}"] = Application("persistent", endpoint, 5)
+        found[f"busy_{path}"] = Application("persistent", endpoint, 8)
         found[f"idle_{path}"] = Application("persistent" if path == "router" else "sqlalchemy", endpoint, _IDLE_MS)
-    found["busy_autocommit"] = Application("autocommit", haproxy, 0)
+    found["busy_autocommit"] = Application("autocommit", haproxy, 8)
     return found
 
 
@@ -81,7 +81,14 @@ def _measure(cluster: Cluster, runs: int, crashes: int) -> dict[str, list[Sample
         cluster.hosts.revive()
         wait_until_healthy(cluster, 120)
 
-    events = {"switchover": (switch_over, runs), "stall": (stall, min(runs, _STALLS)), "crash": (crash, crashes)}
+    def hang(primary: str) -> None:
+        cluster.hosts.run(primary, "sh", "-c", "kill -STOP $(systemctl show -p MainPID --value mysql)")
+        time.sleep(_STALL_SECONDS)
+        running.await_success()
+        crash(primary)
+
+    events = {"switchover": (switch_over, runs), "stall": (stall, min(runs, _STALLS))}
+    events |= {"crash": (crash, crashes), "hang": (hang, crashes)}
     with applications.running(cluster, _applications(cluster)) as running:
         return {name: _samples(cluster, running, *event) for name, event in events.items()}
 
@@ -125,10 +132,11 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
         cluster.repair()
         with baseline.installed(cluster, BASELINE), _haproxy_without_waiting(cluster):
             baseline.use(cluster, BASELINE)
-            seen[BASELINE] = _measure(cluster, runs, 0)
+            seen[BASELINE] = _measure(cluster, runs, 0 if quick else _CRASHES)
     for name, (event, count) in _TOTALS.items():
         parts = {release: Series("errors", (sum(map(count, each[event])),)) for release, each in seen.items()}
         yield Result(f"{NAME}_{name}", parts[CURRENT], [watch.condition], version, 0, parts)
-    parts = {release: Series("s", tuple(map(_longest_pause, each["switchover"]))) for release, each in seen.items()}
-    notes = [f"{len(each)} x {event}: {line}" for event, each in seen[CURRENT].items() for line in _describe(each)]
-    yield Result(f"{NAME}_pause", parts[CURRENT], [watch.condition], version, 1.0, parts, notes)
+    for event in (name for name, samples in seen[CURRENT].items() if samples):
+        parts = {release: Series("s", tuple(map(_longest_pause, each[event]))) for release, each in seen.items()}
+        target, notes = 1.0 if event == "switchover" else None, _describe(seen[CURRENT][event])
+        yield Result(f"{NAME}_{event}_pause", parts[CURRENT], [watch.condition], version, target, parts, notes)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import shutil
+import urllib.request
 
 import ansible_runner
 import pytest
@@ -113,11 +114,26 @@ def test_backups(tower):
 def test_maintenance_jobs(tower):
     for job in ("validate", "layout", "site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
-    tower.launch("monitoring")
     tower.launch("rolling_restart", mysql_ha_reboot="no")
     tower.launch("rebuild", mysql_ha_rebuild=min(set(tower.names) - {tower.cluster.primary().name}))
     with pytest.raises(AssertionError, match="ca_step_out_of_order"):
         tower.launch("rotate_ca", mysql_ha_ca_step="switch")
+
+
+def test_monitoring(tower, tmp_path):
+    tower.inventory = {"mysql_ha_exporter_port": 9104, "mysql_ha_report_directory": str(tmp_path)}
+    try:
+        tower.launch("monitoring")
+        jobs = yaml.safe_load((tmp_path / "prometheus.yml").read_text())["scrape_configs"]
+        targets = [each["targets"][0] for job in jobs[1:] for each in job["static_configs"]]
+        assert len(targets) == 2 * len(tower.names)
+        for target in targets:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{target}/metrics") as reply:
+                assert {"mysql_up 1", "mysql_ha_keeper_up 1"} & set(reply.read().decode().splitlines())
+    finally:
+        tower.inventory = {}
+    tower.launch("monitoring")
+    assert not tower.cluster.hosts.run(tower.names[0], "ss", "-Hltn", "sport = :9104")
 
 
 def test_members(tower):
@@ -133,7 +149,7 @@ def test_members(tower):
 
 
 def test_innodb_cluster(tower):
-    tower.inventory = {"mysql_ha_innodb_cluster": True}
+    tower.inventory = {"mysql_ha_innodb_cluster": True, "mysql_ha_connection_sharing": True}
     tower.launch("innodb_cluster", mysql_ha_migrate="yes")
     tower.launch("router", router_upgrade="no")
     assert "pass" in tower.launch("cluster_drill", drill_scenario="primary_crash")["lossless_cluster_drill"]["verdict"]
