@@ -19,11 +19,12 @@ from ..server import client_sessions
 from ..server.deadline import Deadline
 from ..server.schema import SCHEMA
 from ..server.session import Session, StatementFailed
-from .activity import WITHIN
+from .activity import AT_GATE, WITHIN
 
 _SLEEP = f"SELECT SLEEP(%s) FROM (SELECT 1) one LEFT JOIN {SCHEMA}.heartbeat h ON FALSE FOR UPDATE OF h"
-_GLOBAL_LOCK = """SELECT LOCK_STATUS AS status FROM performance_schema.metadata_locks
-    WHERE OBJECT_TYPE = 'GLOBAL' AND OWNER_THREAD_ID = PS_THREAD_ID(%s)"""
+_SLEEPER_HAS_LOCK = """SELECT 1 FROM performance_schema.metadata_locks
+    WHERE OBJECT_TYPE = 'GLOBAL' AND LOCK_STATUS = 'GRANTED' AND OWNER_THREAD_ID = PS_THREAD_ID(%s)"""
+_WAITING = f"SELECT PROCESSLIST_ID AS id FROM performance_schema.threads WHERE PROCESSLIST_STATE = '{AT_GATE}'"
 _LOCK_SECONDS = 0.5
 
 
@@ -44,10 +45,12 @@ class WriteGate:
         if self._sleeping.ident is None:
             self._sleeping.start()
         if not self._requesting.is_alive():
-            self._await(self._sleeper_id, "GRANTED")
+            # A statement that was let through seems to wait until its thread runs, and would pass for a harmless one.
+            self._await(lambda: not self._waiting())
+            self._await(lambda: self._control.query(_SLEEPER_HAS_LOCK, (self._sleeper_id,), within=WITHIN))
             self._requesting = threading.Thread(target=self._request, name="gate", daemon=True)
             self._requesting.start()
-        self._await(self._requester_id, "PENDING")
+        self._await(lambda: self._requester_id in self._waiting())
 
     def open(self) -> None:
         if self._requesting.is_alive():
@@ -77,14 +80,15 @@ class WriteGate:
                 return
         self._requester.close()
 
-    def _await(self, session_id: int, status: str) -> None:
-        def has_status() -> bool:
-            return self._control.one(_GLOBAL_LOCK, (session_id,), within=WITHIN).get("status") == status
+    def _waiting(self) -> set[int]:
+        return {row["id"] for row in self._control.query(_WAITING, within=WITHIN)}
 
-        if not Deadline(_LOCK_SECONDS).wait_until(has_status, 0.0005):
+    @staticmethod
+    def _await(holds: Callable[[], object]) -> None:
+        if not Deadline(_LOCK_SECONDS).wait_until(holds, 0.0005):
             raise HaError(
                 "writes_not_blocked",
                 "the keeper cannot hold back new writes",
-                next_step="Run the playbook lossless.mysql_ha.site, which grants it FLUSH_TABLES, and leave the"
-                " Performance Schema instrument wait/lock/metadata/sql/mdl enabled.",
+                next_step="Unless another session has the global read lock, run the playbook site, which grants"
+                " FLUSH_TABLES, and leave the Performance Schema instrument wait/lock/metadata/sql/mdl enabled.",
             )

@@ -20,7 +20,7 @@ class Activity:
 
     ``idle_for``: seconds since its last statement; None while one runs. ``busy_for``: the age of its transaction or
     statement. ``writes``: its transaction has changed or locked rows. ``at_gate``: it waits at the write gate.
-    ``concluded``: its last statement was COMMIT or ROLLBACK.
+    ``concluded``: its last statement was COMMIT or ROLLBACK. ``statement``: the event ID of that statement.
     """
 
     id: int
@@ -33,6 +33,7 @@ class Activity:
     writes: bool = False
     at_gate: bool = False
     concluded: bool = False
+    statement: int = 0
 
     @property
     def is_unused(self) -> bool:

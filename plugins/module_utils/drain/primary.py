@@ -40,7 +40,9 @@ class Drain:
         """Prepare it, without affecting a client: find the persistent sessions, which outlast a request."""
         self._session, self._endpoints, self._limit = session, endpoints, limit
         self._request_seconds = limit / 4
+        self._routed = endpoints.peers()
         self._remaining: set[int] = set()
+        self._ended: set[int] = set()
         self._interrupted: set[int] = set()
         self._persistent = self._routed_threads()
         if self._persistent:
@@ -52,24 +54,24 @@ class Drain:
         # The switchover has the same limit for making the server read-only.
         self._endpoints.hold(self._request_seconds + 2 * self._limit + 1)
         requests = Deadline(self._request_seconds)
+        self._routed = self._endpoints.peers()
         self._remaining = self._routed_threads()
         recent = self._remaining - self._persistent
         requests.wait_until(lambda: not activity.read(self._session, recent), 0.01)
         try:
-            unfinished = self._end_sessions(requests) if self._remaining else []
+            unfinished = self._end_sessions(requests) if self._routed else []
         finally:
             self._gate.remove()
         if not unfinished:
             return ""
-        return f"{len(unfinished)} sessions did not finish in time: {', '.join(map(str, unfinished[:_NAMED]))}"
+        return f"sessions that did not finish in time ({len(unfinished)}): {', '.join(map(str, unfinished[:_NAMED]))}"
 
     def close(self) -> None:
         self._gate.remove()
         self._endpoints.admit()
 
     def _routed_threads(self) -> set[int]:
-        routed = self._endpoints.peers()
-        return {thread for thread, peer in activity.read_peers(self._session).items() if peer in routed}
+        return {thread for thread, peer in activity.read_peers(self._session) if peer in self._routed} - self._ended
 
     def _end_sessions(self, requests: Deadline) -> list[Activity]:
         began, replies, steps = time.monotonic(), Deadline(_REPLY_SECONDS), 0
@@ -85,15 +87,20 @@ class Drain:
             ]
             for client in due:
                 self._end(client)
-            unfinished += [each for each in due if each.writes]
+            unfinished += [each for each in due if each.writes and each.thread in self._ended]
             had_turn |= {each.id for each in clients if each.writes}
             left = [each for each in clients if each.thread in self._remaining]
+            if not left:
+                # mysqld may have accepted a connection late.
+                self._remaining = self._routed_threads()
+                left = activity.read(self._session, self._remaining)
+                replies.restart()
             if any(each.writes or each.at_gate for each in left):
                 replies.restart()
             only_readers = replies.over and requests.over and elapsed >= plan.PRIMARY_PATIENCE
             if not left or only_readers or elapsed >= self._limit:
                 for client in left if only_readers else ():
-                    self._end(client)
+                    client_sessions.end(self._session, client.id, within=activity.WITHIN)
                 return unfinished + left
             steps = 0 if due else steps
             if any(each.at_gate for each in left):
@@ -106,9 +113,9 @@ class Drain:
 
     def _end(self, client: Activity) -> None:
         """End a session. An autocommit statement first gets error 1317: a lost connection would hide its outcome."""
-        first = client.at_gate and client.id not in self._interrupted and activity.autocommits(self._session, client)
-        client_sessions.end(self._session, client.id, within=activity.WITHIN, only_statement=first)
-        if first:
+        if client.at_gate and client.id not in self._interrupted and activity.autocommits(self._session, client):
+            client_sessions.end(self._session, client.id, within=activity.WITHIN, only_statement=True)
             self._interrupted.add(client.id)
-        else:
+        elif activity.end_if_unchanged(self._session, client):
             self._remaining.remove(client.thread)
+            self._ended.add(client.thread)

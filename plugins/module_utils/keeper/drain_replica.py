@@ -28,22 +28,27 @@ _OUT_OF_ROTATION = 600.0
 _POLL_EVERY = 0.05
 
 
+def _require_replica(session: Session) -> None:
+    if heartbeat.read_local_status(session, 0.0, within=activity.WITHIN).writable:
+        raise HaError(
+            "situation_changed",
+            "cannot drain this server: it takes writes",
+            next_step="Switch over first. In a playbook, the primary has moved: run it again.",
+        )
+
+
 def drain(session: Session, is_spared: Callable[[str], bool], timeout: float) -> list[plan.Activity]:
     """End the present sessions between their transactions, and return those that are still busy after the timeout."""
     began = time.monotonic()
-    left = [each for each in activity.read(session, activity.read_peers(session)) if not is_spared(each.user)]
+    left = [each for each in activity.read(session, dict(activity.read_peers(session))) if not is_spared(each.user)]
     for _poll in Deadline(timeout).polls(_POLL_EVERY):
-        if heartbeat.read_local_status(session, 0.0, within=activity.WITHIN).writable:
-            raise HaError(
-                "situation_changed",
-                "cannot drain this server: it has become the primary",
-                next_step="Run the playbook again.",
-            )
+        _require_replica(session)
         threads, left = {each.thread for each in left}, []
         for client in (each for each in activity.read(session, threads) if not is_spared(each.user)):
-            if plan.ends_on_replica(client, time.monotonic() - began):
+            due = plan.ends_on_replica(client, time.monotonic() - began)
+            if due and not client.is_unused:
                 client_sessions.end(session, client.id, within=activity.WITHIN)
-            else:
+            elif not (due and activity.end_if_unchanged(session, client)):
                 left.append(client)
         if not left:
             break
@@ -56,11 +61,12 @@ def _run(settings: config.Config, timeout: float) -> list[plan.Activity]:
     def is_spared(user: str) -> bool:
         return settings.spared.spares(user) or bool(host and user in host.own_users)
 
-    mark = {"since": now, "until": now + timeout + _OUT_OF_ROTATION}
-    status.write(os.path.join(settings.run_directory, replica.DRAINING), mark)
-    time.sleep(_MARK_DOWN_SECONDS)
     connect = heartbeat.opener("this server", settings.host, settings.port, lambda: settings.login, 10.0, {})
     with contextlib.closing(connect()) as session:
+        _require_replica(session)
+        mark = {"since": now, "until": now + timeout + _OUT_OF_ROTATION}
+        status.write(os.path.join(settings.run_directory, replica.DRAINING), mark)
+        time.sleep(_MARK_DOWN_SECONDS)
         return drain(session, is_spared, timeout)
 
 

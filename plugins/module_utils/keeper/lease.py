@@ -11,7 +11,7 @@ evidence:
 
 A failover must first stop the receivers of n-k+1 of them, after which neither kind of evidence is possible. The VIP is
 therefore released at most one lease after the receivers stop, whatever hangs meanwhile, and without any need to reach
-this host.
+this host. The loop may carry out a release as a ``suspension`` first, in which the VIP serves nothing either.
 
 ``decide`` guarantees the following for any input (``tests/unit/keeper`` checks this, also against mutated copies):
 
