@@ -98,9 +98,9 @@ def _errors(sample: Sample, *kinds: str) -> list[Request]:
 
 
 def _longest_pause(sample: Sample) -> float:
-    """Return the longest time that the requests of one application took between two commits."""
+    """Return the longest time that the requests of one active application took between two commits."""
     longest = 0.0
-    for requests in sample.values():
+    for requests in (each for name, each in sample.items() if not name.startswith("idle")):
         waiting_since = None
         for each in requests:
             waiting_since = waiting_since or each.began

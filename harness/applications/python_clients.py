@@ -71,7 +71,8 @@ def _pymysql(options: dict[str, Any], manner: str) -> tuple[Request, type[Except
 def main(manner: str) -> None:
     options: dict[str, Any] = {name: environ[f"APP_{name.upper()}"] for name in ("host", "user", "password")}
     options |= {"port": int(environ["APP_PORT"]), "database": "lossless_drill"}
-    options |= {"connect_timeout": 20, "read_timeout": 30, "ssl": ssl.create_default_context(cafile=environ["APP_CA"])}
+    options |= {"connect_timeout": 20, "ssl": ssl.create_default_context(cafile=environ["APP_CA"])}
+    options["read_timeout"] = 30 if manner in ("sqlalchemy", "report") else 6
     request, failure = _sqlalchemy(options) if manner == "sqlalchemy" else _pymysql(options, manner)
     for row in itertools.count(int(environ["APP_FIRST_ID"])):
         began, stages, text = time.time(), ["connect"], ""

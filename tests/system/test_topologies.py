@@ -317,6 +317,11 @@ def consistency_service(stage):
 
 
 @case
+def monitoring(stage):
+    assert ("mysql-ha-keeper" in stage.run("monitoring").output) == (stage.topology != GROUP)
+
+
+@case
 def manager(stage):
     assert not any(playbooks.changed(stage.run("manager").output).values())
     assert stage.primary in stage.hosts.run(stage.cluster.control, "mysql-ha", "status", "orders", check=False)
