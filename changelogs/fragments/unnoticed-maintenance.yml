@@ -18,3 +18,5 @@ minor_changes:
   - mysql-ha - changed default - it waits 10 minutes instead of 5 for a switchover, a failover or a member operation.
   - router role - ``mysql_ha_connection_sharing`` keeps idle connections open in a switchover, and deploys Router for semi-sync.
   - monitoring - a new playbook that writes a Prometheus scrape configuration, and deploys mysqld_exporter (``mysql_ha_exporter_port``).
+bugfixes:
+  - vip role - a client that reconnected just as the VIP was released could wait for a reply until its own timeout.

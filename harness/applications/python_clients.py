@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import itertools
+import signal
 import ssl
 import sys
 import time
@@ -16,7 +17,7 @@ import pymysql
 
 Request = Callable[[int], Iterator[str]]
 """Yields each stage as it begins."""
-REPORT_SECONDS = 8
+REPORT_SECONDS, _PATIENCE = 8, 6
 _INSERT, _UPDATE = "INSERT INTO request VALUES ({}, 0)", "UPDATE request SET done = 1 WHERE id = {}"
 
 
@@ -68,19 +69,26 @@ def _pymysql(options: dict[str, Any], manner: str) -> tuple[Request, type[Except
     return request, pymysql.MySQLError
 
 
+def _give_up(*_details: object) -> None:
+    """End a request that hangs. PyMySQL's own timeouts do not cover all of a login."""
+    raise TimeoutError
+
+
 def main(manner: str) -> None:
     options: dict[str, Any] = {name: environ[f"APP_{name.upper()}"] for name in ("host", "user", "password")}
     options |= {"port": int(environ["APP_PORT"]), "database": "lossless_drill"}
-    options |= {"connect_timeout": 20, "ssl": ssl.create_default_context(cafile=environ["APP_CA"])}
-    options["read_timeout"] = 30 if manner in ("sqlalchemy", "report") else 6
+    options |= {"connect_timeout": 20, "read_timeout": 30, "ssl": ssl.create_default_context(cafile=environ["APP_CA"])}
+    signal.signal(signal.SIGALRM, _give_up)
     request, failure = _sqlalchemy(options) if manner == "sqlalchemy" else _pymysql(options, manner)
     for row in itertools.count(int(environ["APP_FIRST_ID"])):
         began, stages, text = time.time(), ["connect"], ""
+        signal.alarm(_PATIENCE + REPORT_SECONDS * (manner == "report"))
         try:
             stages.extend(request(row))
             stages.append("done")
         except failure as error:
             text = str(getattr(error, "orig", error).args[0])
+        signal.alarm(0)
         print(int(began * 1000), int(time.time() * 1000), row, stages[-1], text, flush=True)
         time.sleep(int(environ["APP_PAUSE_MS"]) / 1000)
 

@@ -34,9 +34,9 @@ _PRIORITY = -180
 """After the chain ``before_firewall`` of ``port_rules``."""
 
 
-def suspend(vip: Vip) -> None:
+def suspend(vip: Vip, seconds: float = _SUSPENDED_SECONDS) -> None:
     """Drop the TCP segments to and from a VIP, except resets."""
-    _load(_add(f"suspended{vip.address.version}", vip, _SUSPENDED_SECONDS))
+    _load(_add(f"suspended{vip.address.version}", vip, seconds))
 
 
 def resume(vip: Vip) -> None:

@@ -13,6 +13,7 @@ from . import address, hold_rules, neighbour, netlink, resets
 from .address import Vip
 from .waiting_clients import WaitingClients
 
+_REMOVAL_SECONDS = 0.3
 _SUSPENDED_LIFETIME = 2
 """Seconds. A suspended VIP must outlast ``Timing.suspension``, or no reset could be sent from it."""
 
@@ -35,7 +36,12 @@ class Kernel:
 
     def absent(self, vip: Vip) -> bool:
         if self.has(vip):
+            was_holding_clients = self._waiting[vip].may_wait
             self._waiting[vip].begin()
+            if not was_holding_clients:
+                # A client that reconnected between its reset and the removal would wait for a reply forever.
+                with contextlib.suppress(HaError):
+                    hold_rules.suspend(vip, _REMOVAL_SECONDS)
         removed = address.absent(vip)
         self._open(vip)
         return removed
