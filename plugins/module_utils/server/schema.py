@@ -113,10 +113,10 @@ _WRITE_HEARTBEAT = f"""INSERT INTO {SCHEMA}.heartbeat
 _COUNTED = "CAST(VALUES(clients) AS SIGNED)"
 WRITE_HEARTBEAT = _WRITE_HEARTBEAT.format(
     clients=f"IF(term = VALUES(term) AND clients >= {FOREIGN}, clients, GREATEST({_COUNTED} - ({COUNT_REPEATED}), 0))"
-).replace("INSERT", "INSERT /*+ SET_VAR(sql_mode = '') */", 1)
+).replace("INSERT", "INSERT IGNORE", 1)
 """For every writer but the keeper, whose mark of a foreign acknowledger it leaves in place.
 
-In strict mode it would fail while a thread's command, such as Group Replication's, is too long for its column.
+Without IGNORE, it would fail while a thread's command, such as Group Replication's, is too long for its column.
 """
 
 WRITE_KEEPER_HEARTBEAT = _WRITE_HEARTBEAT.format(clients=f"%s + GREATEST({_COUNTED} - %s, 0)")

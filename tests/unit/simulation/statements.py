@@ -358,7 +358,7 @@ def _insert_term(session: Connection, sql: str, values: Values) -> None:
     session.transaction.term = row
 
 
-@_statement(r"^INSERT (?:/\*.*?\*/ )?INTO lossless_ha\.heartbeat", changes=True)
+@_statement(r"^INSERT (?:IGNORE )?INTO lossless_ha\.heartbeat", changes=True)
 def _insert_heartbeat(session: Connection, sql: str, values: Values) -> None:
     _require_writable(session)
     # A commit that waits for its acknowledgement still has its row locks.
