@@ -1,7 +1,8 @@
 ---
 - name: Restart | Drain the readers
-  ansible.builtin.include_tasks: drain.yml
-  when: __server_status.role == 'replica' and __server_status.replicating and not __server_status.in_group
+  ansible.builtin.import_tasks: drain.yml
+  when: __server_status.role == 'replica' and __server_status.replicating | default(false) and not __server_status.in_group
+  any_errors_fatal: true
 
 - name: Restart | Restart mysqld through the guarded stop
   ansible.builtin.import_tasks: start_unit.yml

@@ -580,7 +580,7 @@ def test_unserializable_result_gives_error_instead_of_partial_response(running: 
 
 def test_long_switchover_does_not_block_reads(running: Running, monkeypatch: Any) -> None:
     done = threading.Event()
-    monkeypatch.setattr(running.api, "switchover", lambda cluster, to, by: {"waited": done.wait(10)})
+    monkeypatch.setattr(running.api, "switchover", lambda *_arguments: {"waited": done.wait(10)})
     found: list[Any] = []
     path = "/api/clusters/ledger/switchover"
     asking = threading.Thread(target=lambda: found.append(running.ask("POST", path, {"by": "a"}, token=TOKEN)))
