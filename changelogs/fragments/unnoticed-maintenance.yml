@@ -16,7 +16,7 @@ minor_changes:
     rolling_restart, upgrade and site - changed default - a semi-sync replica lets its readers finish before its restart, for at most
     ``mysql_ha_drain_timeout`` (5 minutes). ``mysql-ha-drain`` does the same by hand.
   - mysql-ha - changed default - it waits 10 minutes instead of 5 for a switchover, a failover or a member operation.
-  - router role - ``mysql_ha_connection_sharing`` keeps idle connections open in a switchover, and deploys Router for semi-sync.
+  - router role - ``mysql_ha_connection_sharing`` shares server connections. With semi-sync it deploys Router, and idle connections survive.
   - monitoring - a new playbook that writes a Prometheus scrape configuration, and deploys mysqld_exporter (``mysql_ha_exporter_port``).
 bugfixes:
   - vip role - a client that reconnected just as the VIP was released could wait for a reply until its own timeout.

@@ -373,7 +373,7 @@ variables:
     mysql_ha_connection_sharing:
       type: yes_no
       default: false
-      description: Keep idle connections open in [MySQL Router](../roles/router/README.md#connection-sharing). With semi-sync, this deploys it.
+      description: Share server connections in [MySQL Router](../roles/router/README.md#connection-sharing). With semi-sync, this deploys it.
     mysql_ha_exporter_port:
       type: port_or_off
       default: 0
