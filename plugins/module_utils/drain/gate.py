@@ -38,7 +38,7 @@ class WriteGate:
         self._sleeper.execute("SET SESSION max_execution_time = 0", within=WITHIN)
         self._requester.execute("SET SESSION lock_wait_timeout = %s", (self._timeout,), within=WITHIN)
         self._sleeping = threading.Thread(target=self._sleep, name="gate-sleeper", daemon=True)
-        self._requesting = threading.Thread()
+        self._requesting = threading.Thread(target=self._request)
 
     def close(self) -> None:
         """Return once no further write can start."""

@@ -102,7 +102,7 @@ def test_only_sessions_that_change_data_are_long_writers(site):
     query(writer, "CREATE TABLE IF NOT EXISTS shop.other (n INT PRIMARY KEY)")
     writer.begin()
     query(writer, "INSERT INTO shop.other VALUES (1)")
-    with login(db1) as session, reader, locker, report, writer:
+    with reader, locker, report, writer, login(db1) as session:
         eventually("it is old", lambda: client_sessions.long_writers(session, 1, within=10))
         found = client_sessions.long_writers(session, 1, within=10)
         assert [(each["thread"], each["user"], each["rows_modified"]) for each in found] == [
