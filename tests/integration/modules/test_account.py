@@ -48,7 +48,7 @@ GRANTS: dict[str, dict[str, str]] = {
         "lossless_ha.differing_table": "CREATE, INSERT, DELETE",
     },
     "keeper": {
-        ALL: "REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN",
+        ALL: "REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, FLUSH_TABLES",
         "performance_schema.*": "SELECT",
         "lossless_ha.*": "SELECT",
         "lossless_ha.heartbeat": "INSERT, UPDATE",
