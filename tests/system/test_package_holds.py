@@ -11,6 +11,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
 TOOLS = """apt-get -qq update; apt-get -qq install dnf dnf-plugins-core rpm createrepo-c needrestart
 mkdir -p /etc/yum.repos.d /etc/dnf/plugins /etc/dnf/vars; echo 9 > /etc/dnf/vars/releasever
+sed -i 's/^enabled.*/enabled = false/' /etc/dnf/plugins/local.conf
 printf '[vendor]\\nname=vendor\\nbaseurl=file:///srv/rpm\\ngpgcheck=0\\n' > /etc/yum.repos.d/vendor.repo"""
 PUBLISH = """cat > /tmp/mysql.spec <<END
 Name: mysql8.4

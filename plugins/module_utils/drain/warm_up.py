@@ -50,15 +50,13 @@ def _key(index: Mapping[str, Any]) -> tuple[str, str, str]:
 
 
 def _scan(session: Session, index: Mapping[str, Any], seconds: float) -> bool:
-    table, _mark, partition = index["table"].partition("#p#")
-    column = session.one(_FIRST_COLUMN, (index["schema"], table, index["index"]), within=_WITHIN).get("name")
+    column = session.one(_FIRST_COLUMN, _key(index), within=_WITHIN).get("name")
     size = session.one(_SIZE, _key(index), within=_WITHIN)
     if not (column and size):
         return False
     share = index["pages"] / max(size["pages"], 1)
     rows, order = (2**63, "ASC") if share >= _WARM_ENOUGH else (math.ceil(share * size["n_rows"]), "DESC")
-    source = f"{identifier(index['schema'])}.{identifier(table)}"
-    source += f" PARTITION ({identifier(partition.rpartition('#sp#')[2])})" if partition else ""
+    source = f"{identifier(index['schema'])}.{identifier(index['table'])}"
     session.execute(
         f"SELECT /*+ MAX_EXECUTION_TIME({math.ceil(seconds * 1000)}) */ 1 FROM {source}"
         f" FORCE INDEX ({identifier(index['index'])}) ORDER BY {identifier(column)} {order} LIMIT {rows}, 1",

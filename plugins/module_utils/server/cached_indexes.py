@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Read which indexes a server has in its buffer pool. This uses counters, and does not scan the pool."""
+"""Read which indexes a server has in its buffer pool.
+
+This uses counters, which MySQL does not show for partitioned tables. A scan of the pool would slow a busy primary.
+"""
 
 from __future__ import annotations
 

@@ -129,20 +129,19 @@ def test_a_replica_leaves_the_rotation_and_lets_its_readers_finish(site):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("partitions", ["", "PARTITION BY HASH (id) PARTITIONS 1"])
-def test_cached_indexes_are_found_by_name_and_scanned(site, partitions):
+def test_cached_indexes_are_found_by_name_and_scanned(site):
     table = "shop.`Bücher-2 x`"
     with login(site.databases[0]) as session:
         for statement in (
             f"DROP TABLE IF EXISTS {table}",
-            f"CREATE TABLE {table} (id INT PRIMARY KEY, pad TEXT) {partitions}",
+            f"CREATE TABLE {table} (id INT PRIMARY KEY, pad TEXT)",
             f"INSERT INTO {table} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)"
             " SELECT i, REPEAT('x', 3000) FROM n",
             f"ANALYZE TABLE {table}",
         ):
             session.execute(statement, within=30)
         cached = [each for each in read_cached(session, within=10) if each["table"].startswith("B")]
-        assert {each["table"].partition("#")[0] for each in cached} == {"Bücher-2 x"}
+        assert {each["table"] for each in cached} == {"Bücher-2 x"}
         session.execute("FLUSH LOCAL STATUS", within=10)
         assert warm_up.warm(session, [{**each, "pages": 10**6} for each in cached], 10, lambda: True) == ""
         assert int(session.one("SHOW STATUS LIKE 'Handler_read_next'", within=10)["Value"]) >= 900
