@@ -72,7 +72,8 @@ def bare(tmp_path_factory):
 
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
 def test_check_mode_does_not_pass_in_silence(bare, playbook):
-    done = bare.playbooks.attempt(playbook, "--check")
+    variables = {"mysql_ha_exporter_port": 9104} if playbook == "monitoring" else {}
+    done = bare.playbooks.attempt(playbook, "--check", **variables)
     # These two need only the inventory.
     assert done.status or "NOT CHECKED" in done.output or playbook in ("layout", "validate"), done.log
     assert not done.status or playbook != "site", done.log

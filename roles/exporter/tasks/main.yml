@@ -17,6 +17,11 @@
       ansible.builtin.include_tasks: service.yml
       when: __exporter_port | int > 0 and (__exporter_found.paths[__exporter_directory].exists or not ansible_check_mode)
 
+    - name: Say that a new service is not checked
+      ansible.builtin.debug:
+        msg: "NOT CHECKED: mysqld_exporter would be installed. Check mode can show its changes only after that."
+      when: __exporter_port | int > 0 and ansible_check_mode and not __exporter_found.paths[__exporter_directory].exists
+
     - name: Remove the service
       ansible.builtin.include_tasks: remove.yml
       when: __exporter_port | int == 0 and __exporter_found.paths[__exporter_directory].exists

@@ -39,7 +39,7 @@
   vars:
     __server_lacking: >-
       {{ __server_app_users | selectattr('state', 'eq', 'present') | selectattr('plugin', 'defined') | map(attribute='plugin') | list
-         | difference((__server_readiness.stdout | from_json).plugins | default(['caching_sha2_password'])) }}
+         | difference((__server_readiness.stdout | default('{}') | from_json).plugins | default(['caching_sha2_password'])) }}
 
 - name: Applications | Apply the lists
   ansible.builtin.include_tasks: applications_apply.yml
