@@ -20,22 +20,30 @@ from ..replication.facts import read_facts
 from ..replication.situation import DesiredState
 from ..server import local, local_account
 from ..server.account_hosts import is_host_name
+from ..server.deadline import Deadline
 from ..server.read import read_state
 from ..server.session import ConnectFailed, Login, Session
-from ..server.state import Member
+from ..server.state import CONNECTING, Member, ServerState
 from . import plan
 from .survey import Survey
 
 _WITHIN = 60.0
+_RECONNECT_SECONDS = 65.0
+"""By default, a replica tries once a minute to reach a source that has restarted, as in an earlier run."""
 _RESOLVED_ACCOUNTS = """SELECT User AS user, Host AS host FROM mysql.user
     WHERE account_locked = 'N' AND NOT @@GLOBAL.skip_name_resolve"""
 _RESTORE_SEMI_SYNC = """SET GLOBAL rpl_semi_sync_source_timeout = %s, GLOBAL rpl_semi_sync_source_wait_no_replica = %s,
     GLOBAL rpl_semi_sync_source_wait_for_replica_count = %s, GLOBAL rpl_semi_sync_source_enabled = ON"""
 
 
+def _is_settled(state: ServerState) -> bool:
+    return bool(state.term) or not (state.receiver and state.receiver.state == CONNECTING)
+
+
 def read_survey(session: Session, prefix: str) -> Survey:
     """Read one server. ``prefix``: that of the collection's replication accounts."""
-    state, facts = read_state(session, within=_WITHIN), read_facts(session, prefix, within=_WITHIN, tables=False)
+    state = Deadline(_RECONNECT_SECONDS).wait_until(lambda: read_state(session, within=_WITHIN), 1.0, _is_settled)
+    facts = read_facts(session, prefix, within=_WITHIN, tables=False)
     accounts = session.query(_RESOLVED_ACCOUNTS, within=_WITHIN)
     return Survey(
         state,

@@ -127,6 +127,7 @@ _SEMI_SYNC = (
 )
 
 
+_DEFAULT_SEMI_SYNC_TIMEOUT_MS = 10_000
 _ACKNOWLEDGED_WITHIN = 5.0
 """Timeout in seconds for the heartbeat commit; a replica may have to receive a large transaction first."""
 _ROW_IS_LOCKED = ER.LOCK_WAIT_TIMEOUT
@@ -151,6 +152,10 @@ def would_hang(session: Session, local: Login, *, dry: bool, within: float) -> b
         return values.get(names.semi_sync_variable(f"rpl_semi_sync_source_{name}"), "0")
 
     if value("enabled") != "ON":
+        return False
+    # A primary that is being adopted may fall back to asynchronous replication, and its replicas need the accounts.
+    falls_back = 0 < int(value("timeout")) <= _DEFAULT_SEMI_SYNC_TIMEOUT_MS
+    if falls_back and not schema.query_if_exists(session, schema.SELECT_TERM, within=within):
         return False
     missing = int(value("clients")) < int(value("wait_for_replica_count"))
     return missing or not (dry or _acknowledged(session, local, within))
