@@ -13,9 +13,12 @@ yes = $(filter yes Yes YES,$(1))
 ifneq ($(filter bench-distance,$(MAKECMDGOALS)),)
 override LAB_LAYOUT := three_cities
 endif
+ifneq ($(and $(filter bench,$(MAKECMDGOALS)),$(filter standby,$(BENCH_ARGS))),)
+override LAB_LAYOUT := standby_city
+endif
 ifneq ($(LAB_LAYOUT),)
 export LAB_LAYOUT
-LAB_COMPANION := distance
+LAB_COMPANION := $(if $(filter standby_city,$(LAB_LAYOUT)),standby,distance)
 else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
 LAB_COMPANION := $(or $(LAB_COMPANION),routed)
 endif

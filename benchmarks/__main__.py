@@ -42,6 +42,7 @@ from benchmarks import (
     restore_cluster,
     rewind,
     session,
+    standby,
     topology_info,
     witness,
     write_port_cost,
@@ -94,6 +95,7 @@ BENCHMARKS: Mapping[str, Entry] = {
     ),
     client_errors.NAME: Entry(client_errors.run, "errors of clients without retries, versus release 0.2.0", 3),
     connection_sharing.NAME: Entry(connection_sharing.run, "latency of Router with connection sharing versus HAProxy"),
+    standby.NAME: Entry(standby.run, "a standby city 80 ms away, on its own lab (by name, and alone)", 0, runs=2),
     cold_cache.NAME: Entry(cold_cache.run, "read latency on a new primary, cold and warmed (by name)", 0, runs=1),
     write_port_cost.NAME: Entry(write_port_cost.run, "throughput through the write port versus MySQL's own port"),
     group_replication.NAME: Entry(

@@ -51,6 +51,8 @@ _LOCALHOST = "127.0.0.1"
 _HOOK_SECONDS = 20
 _WITNESS_ALERTS = ("WitnessFillingUp", "WitnessNotAcknowledging")
 _WITHDRAWN = "ProofWithdrawn"
+_STANDBY = "StandbyBehind"
+"""It needs two cities. The drill ``standby_region`` checks the value that it watches."""
 _FILLER = """SET autocommit = 1, binlog_transaction_compression = OFF; CREATE DATABASE lab_witness;
     CREATE TABLE lab_witness.filler (id SERIAL PRIMARY KEY, body LONGBLOB);"""
 
@@ -231,7 +233,7 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
         stage.until("ClusterCannotFailOver", "ClusterNeedsPerson", "BackupHostSilent")
         stage.manager.kill()
         stage.until("ManagerDown")
-    silent = stage.alerts - stage.fired - {*_WITNESS_ALERTS, _WITHDRAWN}
+    silent = stage.alerts - stage.fired - {*_WITNESS_ALERTS, _WITHDRAWN, _STANDBY}
     return [*checks, check("fired", sorted(silent), f"{len(stage.fired)} alerts")], {}
 
 

@@ -34,6 +34,7 @@ from drills.reconcile import cases as reconcile_cases
 from drills.reconcile import mutants as reconcile_mutants
 from drills.reconcile import run as reconcile
 from drills.scenarios import BY_NAME, GATE, SCENARIOS
+from drills.standby import run as standby
 from drills.two_phase import mutants
 from drills.two_phase import run as two_phase
 from drills.unattended import run as unattended
@@ -45,6 +46,7 @@ from harness import access
 from harness.cluster import Cluster
 from harness.hosts import Hosts
 from lab.config import CHECKOUT, POWER_COMPANION, PRODUCTION_COMPANION, RELEASED_COMPANION
+from lab.layouts import STANDBY_CITY
 
 MATRIX, SOAK = "matrix", "soak"
 FAILOVER, REJOIN, ROUTING, SITES = "Failover", "Rejoin and clone", "Routing", "Zones and cities"
@@ -196,6 +198,18 @@ def _layouts() -> Iterator[Drill]:
             distance_mutants.of(name),
             HOSTS,
             drill.layout.name,
+        )
+    for name, forced in standby.DRILLS.items():
+        needs, lab = (HOSTS, STANDBY_CITY.name) if name == standby.REGION else (MANAGER, MAIN)
+        yield Drill(
+            name,
+            forced.description,
+            SITES,
+            lambda o: standby.run(o.name, o.cases, o.mutant),
+            forced.cases,
+            forced.mutants,
+            needs,
+            lab,
         )
     for name, each in witness.DRILLS.items():
         yield Drill(

@@ -81,8 +81,8 @@ class Cluster:
         term = observation.term
         registered = {member.server_uuid for member in term.members if member.acknowledges} if term else set()
         primary = term.primary_uuid if term else ""
-        found = []
-        for member in self.access.members:
+        standbys, found = {member.name for member in term.standbys} if term else set(), []
+        for member in (each for each in self.access.members if each.name not in standbys):
             state = observation.states.get(member.name)
             counts = state is not None and (state.server_uuid == primary or state.semi_sync.replica_enabled)
             if member.acknowledges and not (counts and state is not None and state.server_uuid in registered):

@@ -30,6 +30,8 @@ def deploy(layout: Layout) -> None:
     if installed and any(_is_primary(hosts, name) for name in layout.unused):
         hosts.run(CONTROL_HOST, "mysql-ha", "switchover", access.read().cluster, "--to", members[0])
     Playbooks(WORK / "layout").run("site", *(("--skip-tags", "mysql_ha_server") if installed else ()))
+    if layout.standby_city:
+        Playbooks(WORK / "layout").run("backup")
     hosts.run(CONTROL_HOST, "sh", "-c", f"echo {layout.name} >{_MARKER}")
 
 

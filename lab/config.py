@@ -23,10 +23,9 @@ SERIES_DIRECTORIES = {series: CHECKOUT / "build" / f"mysql-{series}" for series 
 """The MySQL series that the lab installs by itself."""
 PRODUCTION_COMPANION = "production"
 _PRODUCTION_DEFAULTS = {**reference.VARIABLES, "LAB_DB_HOSTS": "2", "LAB_UNTIDY": "no"}
-DISTANCE_COMPANION = "distance"
 POWER_COMPANION = "power"
 RELEASED_COMPANION = "released"
-COMPANIONS = ("routed", "replicas", RELEASED_COMPANION, DISTANCE_COMPANION, POWER_COMPANION, PRODUCTION_COMPANION)
+COMPANIONS = ("routed", "replicas", RELEASED_COMPANION, *layouts.DEFAULTS, POWER_COMPANION, PRODUCTION_COMPANION)
 """Additional labs that drills start next to the main one (LAB_COMPANION). They are removed with it."""
 
 
@@ -130,8 +129,8 @@ class Config:
 
     def laid_out(self, layout: layouts.Layout) -> Config:
         """Return this configuration with the hosts and places of a named layout."""
-        zones = {host: Place(zone, layout.cities[zone]) for zone, hosts in layouts.ZONES.items() for host in hosts}
-        return replace(self, db_hosts=layouts.DB_HOSTS, zones=zones, named_layout=layout)
+        zones = {host: Place(zone, layout.cities[zone]) for zone, hosts in layout.zones.items() for host in hosts}
+        return replace(self, db_hosts=sum(host.startswith("db") for host in zones), zones=zones, named_layout=layout)
 
 
 def path_hash(checkout: Path) -> str:
@@ -164,17 +163,15 @@ def _check_places(config: Config) -> None:
 
 
 def _companion(config: Config, kind: str, layout: str) -> Config:
-    """Apply LAB_COMPANION and LAB_LAYOUT. A layout implies the companion ``distance``, which always has one."""
+    """Apply LAB_COMPANION and LAB_LAYOUT. A layout implies its companion, which always has one."""
     if kind and kind not in COMPANIONS:
         raise LabError(f"LAB_COMPANION={kind}: must be one of {', '.join(COMPANIONS)}")
     if layout and layout not in layouts.LAYOUTS:
         raise LabError(f"LAB_LAYOUT={layout}: must be one of {', '.join(layouts.LAYOUTS)}")
-    if layout and kind not in ("", DISTANCE_COMPANION):
-        raise LabError(
-            f"LAB_LAYOUT: layouts belong to the companion {DISTANCE_COMPANION}, not {kind}; unset one of them"
-        )
-    if layout or kind == DISTANCE_COMPANION:
-        return config.companion(DISTANCE_COMPANION).laid_out(layouts.LAYOUTS.get(layout, layouts.THREE_CITIES))
+    if named := layouts.LAYOUTS.get(layout) or layouts.DEFAULTS.get(kind):
+        if kind not in ("", named.companion):
+            raise LabError(f"LAB_LAYOUT: it belongs to the companion {named.companion}, not {kind}; unset one of them")
+        return config.companion(named.companion).laid_out(named)
     return config.companion(kind) if kind else config
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import yaml
 
-from lab import hardening, keys, layouts
+from lab import hardening, keys
 from lab.config import Config
 from lab.names import in_inventory
 from lab.network import Addresses
@@ -44,7 +44,8 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
     haproxy = where.routed or config.haproxy
     layout = config.named_layout
     unused = layout.unused if layout else ()
-    safety = {"mysql_ha_wait_for_replica_count": layouts.K, "mysql_ha_survive": [layout.survives]} if layout else {}
+    standby_city = layout.standby_city if layout else ""
+    safety = {"mysql_ha_wait_for_replica_count": layout.k, "mysql_ha_survive": [layout.survives]} if layout else {}
 
     def entry(host: str) -> dict[str, Any]:
         found: dict[str, Any] = {"ansible_host": str(where.host(host)), "lab_container": config.container(host)}
@@ -65,7 +66,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
         chosen = [host for host in hosts if host.startswith(prefix) and host not in unused]
         return {"hosts": {in_inventory(host, config.untidy): entry(host) for host in chosen}}
 
-    jobs = {"control": "control", "app": "app", "backup": "app1"}
+    jobs = {"control": "control", "app": "app", "backup": "app2" if standby_city else "app1"}
     jobs |= ({"haproxy": "app"} if haproxy else {}) | ({"manager": "control"} if where.routed else {})
     if config.dedicated:
         jobs = {
@@ -92,6 +93,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "mysql_ha_install_from": "distribution" if config.packages_mysql else "present",
                 **({} if where.routed or config.dedicated else {"mysql_ha_vip_addresses": where.vips}),
                 **safety,
+                **({"mysql_ha_standby_city": standby_city} if standby_city else {}),
                 **(_of_bare_hosts(config, where) if config.dedicated else {}),
                 **(_ENCRYPTED if config.binlog_encryption else {}),
                 **({"mysql_ha_acknowledgement": config.acknowledgement} if config.acknowledgement else {}),

@@ -81,7 +81,7 @@ class Drill:
             chosen["LAB_PLATFORM"] = reference.DISTRIBUTION
         is_named_and_routed = "LAB_NAME" in chosen and chosen.get("LAB_ROUTED", "").lower() == "yes"
         if self.layout in layouts.LAYOUTS:
-            chosen |= {"LAB_LAYOUT": self.layout, "LAB_COMPANION": config.DISTANCE_COMPANION}
+            chosen |= {"LAB_LAYOUT": self.layout, "LAB_COMPANION": layouts.LAYOUTS[self.layout].companion}
         elif self.layout in (ROUTED, FIVE_SERVERS):
             # make selects the routed companion for LAB_ROUTED=yes.
             if not is_named_and_routed and chosen.get("LAB_COMPANION", ROUTED) == ROUTED:

@@ -76,6 +76,14 @@ groups:
           summary: "{{ $labels.cluster }}: no candidate can apply its backlog within the limit of flow control"
           runbook: "Look for a long statement or a lock on the replicas, and pause batch jobs."
           section: "docs/flow-control.md#when-the-limit-is-exceeded"
+      - alert: StandbyBehind
+        expr: mysql_ha_cluster_standby_rpo_seconds > 30
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.cluster }}: the loss of the active city would lose {{ $value | humanizeDuration }} of commits"
+          runbook: "Run mysql-ha status, and check the link between the cities."
+          section: "docs/runbook.md#a-read-replica-does-not-replicate"
       - alert: CertificateExpiresSoon
         expr: >-
           mysql_ha_certificate_expiry_time_seconds - time() < 21 * 86400

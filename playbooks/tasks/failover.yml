@@ -11,11 +11,12 @@
       become: "{{ as_root }}"
       lossless.mysql_ha.mysql_failover:
         mode: "{{ failover_mode }}"
-        primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_primary') }}"
+        primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_survivor' if failover_mode == 'last_server' else 'mysql_ha_primary') }}"
         accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
         lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
         replace_primary: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replace_primary') if failover_mode == 'emergency' else '' }}"
-        city: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_continue_in') }}"
+        city: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_continue_in' if failover_mode == 'continue_alone' else 'mysql_ha_to_city') }}"
+        acknowledgements: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count') }}"
         decided_by: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_decided_by') }}"
         switchover_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_switchover_timeout') }}"
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
@@ -48,8 +49,10 @@
       ansible.builtin.include_tasks: artifact.yml
       when: mysql_ha_topology.summary is defined
       vars:
-        artifact_name: "{{ {'planned': 'switchover', 'emergency': 'failover', 'continue_alone': 'continue_alone'}[failover_mode] }}"
-        artifact_title: "{{ {'planned': 'Planned switchover', 'emergency': 'Emergency failover', 'continue_alone': 'One city alone'}[failover_mode] }}"
+        artifact_name: "{{ {'planned': 'switchover', 'emergency': 'failover'}.get(failover_mode, failover_mode) }}"
+        artifact_title: >-
+          {{ {'planned': 'Planned switchover', 'emergency': 'Emergency failover', 'continue_alone': 'One city alone',
+              'move_city': 'Planned move', 'promote_standby': 'Forced promotion', 'last_server': 'The last server'}[failover_mode] }}
         artifact_good: "{{ mysql_ha_failover is succeeded }}"
         artifact: >-
           {{ {'kind': 'failover', 'at': mysql_ha_topology.observed_at,

@@ -64,6 +64,52 @@ argument_specs:
       mysql_ha_accept_data_loss:
         description: Your name, to proceed although transactions may be lost
         type: str
+  move_city:
+    short_description: Move the primary to the standby city (planned)
+    options:
+      mysql_ha_to_city:
+        description: The city that takes the writes
+        type: str
+        required: true
+      mysql_ha_long_writers:
+        description: What to do about long write transactions
+        type: str
+        choices:
+          - refuse
+          - wait
+          - end
+  promote_standby:
+    short_description: Promote the standby city by force
+    options:
+      mysql_ha_to_city:
+        description: The city that takes the writes
+        type: str
+        required: true
+      mysql_ha_decided_by:
+        description: Your name, to proceed although transactions may be lost
+        type: str
+        required: true
+  last_server:
+    short_description: Let the last server take writes alone
+    options:
+      mysql_ha_survivor:
+        description: The server that takes the writes
+        type: str
+        required: true
+      mysql_ha_decided_by:
+        description: Your name, to proceed although transactions may be lost
+        type: str
+        required: true
+  rejoin_city:
+    short_description: Report the rows that a city has lost, and rejoin it as the standby
+    options:
+      mysql_ha_returning_city:
+        description: The city to rejoin
+        type: str
+        required: true
+      mysql_ha_given_up:
+        description: Transactions that you accept as lost (a GTID set)
+        type: str
   rejoin:
     short_description: Rejoin the old primary as a replica
     options:

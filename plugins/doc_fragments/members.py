@@ -77,6 +77,10 @@ options:
           - Only an emergency failover that names the server explicitly promotes it.
         type: bool
         default: false
+      standby:
+        description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
+        type: bool
+        default: false
 attributes:
   action_group:
     description: Use C(group/lossless.mysql_ha.all) in C(module_defaults) to set the connection options once.

@@ -18,6 +18,9 @@ options:
     description: The names of the hosts. The default is the hosts that C(mysql_ha_hosts) matches.
     type: list
     elements: str
+  city:
+    description: Return only the database servers of this city.
+    type: str
   witnesses:
     description:
       - Return the witnesses on their own hosts (C(mysql_ha_witness_hosts)) instead of the database servers, in the
@@ -45,6 +48,7 @@ from ansible.errors import AnsibleLookupError
 from ansible.plugins.loader import lookup_loader
 from ansible.plugins.lookup import LookupBase
 
+from ..module_utils.topology.places import fold
 from ..plugin_utils.inventory import inventory, member, names, require_one_cluster, with_defaults, witness
 from ..plugin_utils.variables import task_value
 
@@ -59,6 +63,10 @@ class LookupModule(LookupBase):
             lookup = lookup_loader.get("lossless.mysql_ha.hosts", loader=self._loader, templar=self._templar)
             found = lookup.run(["witness"], variables, optional=True, skippable=True)
             return [witness(host, variables["hostvars"][host]) for host in found]
+        city = self.get_option("city")
+        return [each for each in self._servers(variables) if city is None or fold(each["city"]) == fold(city) != ""]
+
+    def _servers(self, variables: Any) -> list[dict[str, Any]]:
         hosts = self.get_option("hosts")
         if hosts is None:
             given = task_value("mysql_ha_members", variables, self._templar)

@@ -83,6 +83,7 @@ MEMBERS_SPEC: dict[str, Any] = {
             "acknowledges": {"type": "bool", "default": True},
             "replication_delay": {"type": "int", "default": 0},
             "never_promote": {"type": "bool", "default": False},
+            "standby": {"type": "bool", "default": False},
         },
     },
 }

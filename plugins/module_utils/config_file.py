@@ -31,6 +31,7 @@ MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "acknowledges": (bool, True),
     "replication_delay": (int, 0),
     "never_promote": (bool, False),
+    "standby": (bool, False),
 }
 """Optional keys of a member entry in any service's configuration, with their types and defaults."""
 

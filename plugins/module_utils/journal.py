@@ -35,6 +35,8 @@ END = "end"
 TESTIMONY = "testimony"
 LOCK = "lock"
 SUFFIX = ".jsonl"
+FORCED = "forced"
+"""The record of a forced promotion, with its term."""
 
 _POLL_INTERVAL = 0.05
 """Interval in seconds between attempts to take the lock file."""
@@ -174,6 +176,8 @@ class Journal:
 
     def _others(self) -> list[str]:
         """Return the journal file names of the other runs on this cluster, newest first."""
+        if not os.path.lexists(self.directory):
+            return []
         return [name for name in list_journals(self.directory) if name != self._name]
 
     def write(self, what: str, **values: Any) -> None:

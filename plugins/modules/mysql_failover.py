@@ -24,6 +24,10 @@ description:
     V(continue_alone) resumes writes in one of two cities, and lowers k to the number of its replicas. If the primary is
     elsewhere, it is an emergency failover into that city. The operator must first make sure that no other city takes
     writes.
+  - V(move_city) is a switchover to the standby city, after which the cities have exchanged roles.
+  - >-
+    V(promote_standby) and V(last_server) promote the standby city or the server O(primary) when too few semi-sync
+    replicas are left for a failover. They may lose acknowledged transactions. See C(docs/standby.md).
   - If the proof is incomplete, nothing is promoted and all reasons are listed. An operator can override this with
     O(accept_data_loss).
   - Runs once, on a control host, and connects to the members over the MySQL protocol. It needs no SSH access to them.
@@ -42,7 +46,7 @@ options:
         other's situation, except for O(replace_primary).
     type: str
     required: true
-    choices: [planned, emergency, continue_alone]
+    choices: [planned, emergency, continue_alone, move_city, promote_standby, last_server]
   replace_primary:
     description:
       - The name of the current primary. V(emergency) then replaces it although it is alive, for example because its
@@ -53,14 +57,25 @@ options:
     version_added: 0.3.0
   city:
     description:
-      - With O(mode=continue_alone), the city in which writes resume.
+      - For V(continue_alone), V(move_city) and V(promote_standby), the city that takes the writes.
     type: str
     default: ''
   decided_by:
     description:
-      - With O(mode=continue_alone), the operator's name, for the failover journal and the membership record.
+      - For V(continue_alone), V(promote_standby) and V(last_server), the operator's name, which is recorded.
     type: str
     default: ''
+  acknowledgements:
+    description:
+      - For V(promote_standby) and V(last_server), k of the new term. It is lower if fewer replicas have survived.
+    type: int
+    default: 1
+  prepare_only:
+    description:
+      - For V(promote_standby) and V(last_server), stop once the new primary has what the reachable members have, so
+        that M(lossless.mysql_ha.mysql_archived_transactions) can add more. The receivers stay stopped.
+    type: bool
+    default: false
   accept_data_loss:
     description:
       - The name of the operator who accepts a promotion without a zero-loss proof. The name is recorded, and the
@@ -227,6 +242,12 @@ errant:
   description: Errant GTID sets, by server name.
   returned: success
   type: dict
+last_transaction:
+  description:
+    - For a forced promotion, also in check mode, the last transaction that survives (C(gtid), C(committed_at)) and the
+      set of all that do (C(gtids)). Empty otherwise, and if the server was the primary already.
+  returned: success
+  type: dict
 read_replicas:
   description:
     - The outcome for each read replica that is in service, by name. No outcome fails the run.
@@ -269,10 +290,11 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import alone
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import alone, force, move_city
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.target import Target
 
 REQUEST_OPTIONS = (
     "mode",
@@ -295,10 +317,16 @@ SPEC = dict(
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
     primary={"type": "str", "default": "auto"},
-    mode={"type": "str", "required": True, "choices": ["planned", "emergency", "continue_alone"]},
+    mode={
+        "type": "str",
+        "required": True,
+        "choices": ["planned", "emergency", "continue_alone", "move_city", "promote_standby", "last_server"],
+    },
     replace_primary={"type": "str", "default": ""},
     city={"type": "str", "default": ""},
     decided_by={"type": "str", "default": ""},
+    acknowledgements={"type": "int", "default": 1},
+    prepare_only={"type": "bool", "default": False},
     accept_data_loss={"type": "str", "default": ""},
     lower_k={"type": "str", "choices": ["never", "to_remaining"], "default": "never"},
     switchover_timeout={"type": "float", "default": 120.0},
@@ -323,8 +351,13 @@ def work(params, check_mode, warn):
         heartbeat_period=params["heartbeat_period"],
     )
     request = Request(**{option: params[option] for option in REQUEST_OPTIONS})
-    if request.mode == alone.MODE:
-        target = alone.Target(params["cluster"], members, login, replication, params["journal_directory"])
+    target = Target(params["cluster"], members, login, replication, params["journal_directory"])
+    if request.mode == move_city.MODE:
+        report = move_city.move_to(params["city"], request, target, check_only=check_mode)
+    elif request.mode in (force.STANDBY, force.LAST_SERVER):
+        k, prepare_only = params["acknowledgements"], params["prepare_only"]
+        report = force.promote(params["city"], request, target, k=k, prepare_only=prepare_only, check_only=check_mode)
+    elif request.mode == alone.MODE:
         report = alone.continue_in(params["city"], request, target, check_only=check_mode)
     else:
         report = fail_over(

@@ -56,6 +56,10 @@ options:
         description: Whether it is excluded from elections.
         type: bool
         default: false
+      standby:
+        description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
+        type: bool
+        default: false
       witness:
         description: Whether it is a witness, which counts in the quorum and has no database.
         type: bool

@@ -79,6 +79,10 @@ options:
         description: Its failure domain within its city.
         type: str
         default: ""
+      standby:
+        description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
+        type: bool
+        default: false
       city:
         description: Its city (region).
         type: str
@@ -258,6 +262,7 @@ SPEC = dict(
             "port": {"type": "int", "default": 3316},
             "zone": {"type": "str", "default": ""},
             "city": {"type": "str", "default": ""},
+            "standby": {"type": "bool", "default": False},
         },
     },
     survive={"type": "list", "elements": "str", "choices": ["host", "zone", "city"], "default": ["host"]},

@@ -102,6 +102,11 @@ term:
   description: The current membership record, with its members, C(k) and C(n).
   returned: always
   type: dict
+standby:
+  description:
+    - The standby city, or null. It has C(city), C(members), C(rpo_s) (null if unknown), and C(moving) during a move.
+  returned: for semi-sync
+  type: dict
 durability:
   description: The effect of losing the primary's host, zone or city, for the current n and k.
   returned: when there is a membership record

@@ -9,6 +9,7 @@ from typing import Any, Iterable, Mapping
 from ansible.errors import AnsibleLookupError
 from ansible.inventory.manager import InventoryManager
 
+from ..module_utils.topology.places import fold
 from .variables import host_value
 
 Variables = Mapping[str, Any]
@@ -59,14 +60,19 @@ def member(name: str, host_vars: Variables) -> dict[str, Any]:
     optional = {
         option: value for option, variable in _WHEN_SET.items() if (value := host_value(variable, host_vars, name))
     }
-    return {"name": name, **options, **optional, "host": options["host"] or name}
+    return {"name": name, **options, **optional, **_standby(name, host_vars), "host": options["host"] or name}
 
 
 def witness(name: str, host_vars: Variables) -> dict[str, Any]:
     """Return a witness host in the format of the option ``witnesses``."""
     options = {option: host_value(_MEMBER[option], host_vars, name) for option in ("host", "zone", "city")}
     port = host_value("mysql_ha_witness_port", host_vars, name)
-    return {"name": name, **options, "host": options["host"] or name, "port": port}
+    return {"name": name, **options, "host": options["host"] or name, "port": port, **_standby(name, host_vars)}
+
+
+def _standby(name: str, host_vars: Variables) -> dict[str, bool]:
+    city, standby = (fold(host_value(each, host_vars, name)) for each in ("mysql_ha_city", "mysql_ha_standby_city"))
+    return {"standby": True} if city and city == standby else {}
 
 
 def with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from typing import Any, Iterator, Mapping, Sequence
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
+from ..module_utils.topology.places import fold
 from . import schema
 from .ansible_versions import decrypt
 from .input_rules import join_hosts
@@ -107,3 +108,28 @@ def _check_cluster(hosts_by_kind: Mapping[str, Sequence[str]], hosts: Mapping[st
             yield f"{join_hosts(names)}: {shared} on each, so their server IDs are equal. Give each its own."
     for first in sorted({hosts[name].parse("mysql_ha_first_primary") for name in servers} - {"", *servers}):
         yield f"mysql_ha_first_primary is {first!r}; it must be one of {', '.join(servers)}."
+    members = [hosts[name] for name in (*servers, *hosts_by_kind.get("witness", ()))]
+    if any(each.parse("mysql_ha_standby_city") for each in members) and (error := _check_standby(members)):
+        yield error
+
+
+def _check_standby(members: Sequence[_Host]) -> str:
+    """Either side must be able to run with semi-sync."""
+    first, name = members[0], "mysql_ha_standby_city"
+    city, k = first.parse(name), first.parse("mysql_ha_wait_for_replica_count")
+    if any(fold(each.parse(name)) != fold(city) for each in members):
+        return f"{name} differs between the members. Set it once, for the whole cluster."
+    if first.parse("mysql_ha_innodb_cluster"):
+        return f"{name} needs semi-sync. Remove it: an InnoDB Cluster has no standby city."
+    cities = sorted({each.parse("mysql_ha_city") for each in members} - {""})
+    if fold(city) not in map(fold, cities):
+        return f"{name} is {city!r}, but the members' cities (mysql_ha_city) are: {', '.join(cities) or 'not set'}."
+    inside = [
+        fold(each.parse("mysql_ha_city")) == fold(city) for each in members if each.parse("mysql_ha_acknowledges")
+    ]
+    if min(inside.count(True), inside.count(False)) <= k:
+        return (
+            f"{name}: with k={k}, {k + 1} members that can acknowledge must be in {city}, and as many outside it;"
+            f" there are {inside.count(True)} and {inside.count(False)}. Add servers, or use read replicas instead."
+        )
+    return ""

@@ -65,7 +65,7 @@ MEMBER = Record(
         **_keys("port replication_port", _PORT),
         **_keys("zone city", line),
         "priority": values.number(),
-        **_keys("acknowledges never_promote", values.yes_no),
+        **_keys("acknowledges never_promote standby", values.yes_no),
         "replication_delay": values.whole_seconds(0, 2**31 - 1),
     },
     ("name", "host"),

@@ -79,6 +79,10 @@ variables:
       instead: [city]
       guesses: [region]
       description: Region, likewise.
+    mysql_ha_standby_city:
+      type: label
+      guesses: [standby_region, standby_site, standby]
+      description: The city that starts as the asynchronous [standby](standby.md). Set it for the whole cluster.
     mysql_ha_priority:
       type: number
       default: 100
@@ -181,10 +185,28 @@ variables:
     mysql_ha_continue_in:
       type: text
       description: The city in which `continue_alone` resumes writes.
+    mysql_ha_to_city:
+      type: text
+      description: The city that `move_city` or `promote_standby` makes the [active one](standby.md).
+    mysql_ha_survivor:
+      type: text
+      description: The server that `last_server` lets [take writes alone](standby.md#the-last-server).
+    mysql_ha_use_archives:
+      type: yes_no
+      default: true
+      description: Whether `promote_standby` and `last_server` first apply what only a backup host has.
+    mysql_ha_lost_host_timeout:
+      type: whole_seconds
+      range: [1, 600]
+      default: 4
+      description: Seconds after which those two playbooks do without a host that does not answer over SSH.
+    mysql_ha_returning_city:
+      type: text
+      description: The city that `rejoin_city` [makes the standby](standby.md#the-lost-city-returns).
     mysql_ha_decided_by:
       type: operator_name
       one_run: true
-      description: Name of the operator who has made sure that the other city takes no writes.
+      description: Name of the operator who decides on `continue_alone`, `promote_standby` or `last_server`.
     mysql_ha_lower_k:
       type: choice
       choices: [never, to_remaining]
@@ -945,6 +967,35 @@ playbooks:
       mysql_ha_continue_in: The city that takes the writes
       mysql_ha_decided_by: Your name, to confirm that the other city takes no writes
       mysql_ha_accept_data_loss: Your name, to proceed although transactions may be lost
+  move_city:
+    description: Move the primary to the standby city (planned)
+    guarded: true
+    targets: [mysql_ha_primary]
+    required: [mysql_ha_to_city]
+    survey:
+      mysql_ha_to_city: The city that takes the writes
+      mysql_ha_long_writers: What to do about long write transactions
+  promote_standby:
+    description: Promote the standby city by force
+    guarded: true
+    required: [mysql_ha_to_city, mysql_ha_decided_by]
+    survey:
+      mysql_ha_to_city: The city that takes the writes
+      mysql_ha_decided_by: Your name, to proceed although transactions may be lost
+  last_server:
+    description: Let the last server take writes alone
+    guarded: true
+    required: [mysql_ha_survivor, mysql_ha_decided_by]
+    survey:
+      mysql_ha_survivor: The server that takes the writes
+      mysql_ha_decided_by: Your name, to proceed although transactions may be lost
+  rejoin_city:
+    description: Report the rows that a city has lost, and rejoin it as the standby
+    guarded: true
+    required: [mysql_ha_returning_city]
+    survey:
+      mysql_ha_returning_city: The city to rejoin
+      mysql_ha_given_up: Transactions that you accept as lost (a GTID set)
   rejoin:
     description: Rejoin the old primary as a replica
     guarded: true

@@ -76,6 +76,14 @@ def test_workflow_and_rulebook_jobs(tower):
     tower.launch("rejoin", mysql_ha_returning=tower.names[1])
     with pytest.raises(AssertionError, match="unknown_city"):
         tower.launch("continue_alone", mysql_ha_continue_in="Oslo", mysql_ha_decided_by="the test")
+    with pytest.raises(AssertionError, match="no_standby_city"):
+        tower.launch("move_city", mysql_ha_to_city="one")
+    with pytest.raises(AssertionError, match="no_standby_city"):
+        tower.launch("promote_standby", mysql_ha_to_city="one", mysql_ha_decided_by="the test")
+    with pytest.raises(AssertionError, match="primary_alive"):
+        tower.launch("last_server", mysql_ha_survivor=tower.names[1], mysql_ha_decided_by="the test")
+    with pytest.raises(AssertionError, match="Name the city"):
+        tower.launch("rejoin_city", mysql_ha_returning_city="Oslo")
     tower.launch("consistency", mysql_ha_consistency_include="lossless_drill.account, lossless_drill.ledger")
 
 

@@ -403,6 +403,31 @@ def continue_alone(stage):
 
 
 @case
+def move_city(stage):
+    """The drills standby_region and last_server run this and the next three to their end."""
+    done = stage.attempt("move_city", mysql_ha_to_city="one")
+    assert done.status and "no_standby_city" in done.output
+
+
+@case
+def promote_standby(stage):
+    done = stage.attempt("promote_standby", mysql_ha_to_city="one", mysql_ha_decided_by="the test")
+    assert done.status and "no_standby_city" in done.output
+
+
+@case
+def rejoin_city(stage):
+    done = stage.attempt("rejoin_city", mysql_ha_returning_city="Oslo")
+    assert done.status and "Name the city" in done.output
+
+
+@case
+def last_server(stage):
+    done = stage.attempt("last_server", mysql_ha_survivor="db9", mysql_ha_decided_by="the test")
+    assert done.status and "unknown_primary" in done.output
+
+
+@case
 def migrate_back(stage):
     done = stage.attempt("migrate_back")
     assert done.status and "Use the inventory of migrate_in" in done.output

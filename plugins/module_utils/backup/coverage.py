@@ -372,7 +372,20 @@ class ArchivedBinlog:
         number, certain = self._history_of(full)
         if not self._histories or not certain:
             return ()
-        history, held = self._histories[number], full.manifest.gtids
+        return self._path(self._histories[number], full.manifest.gtids)
+
+    def beyond(self, held: GtidSet) -> tuple[GtidSet, tuple[RollForwardFile, ...]]:
+        """Return the archived transactions that continue a server's GTID set, and the files that it can apply.
+
+        There are none if it has any that the archive lacks: it is then ahead of the archive, or has diverged from it.
+        """
+        history = self._histories[-1] if self._histories else None
+        if history is None or not history.files or not held < history.files[-1].after:
+            return EMPTY, ()
+        return history.files[-1].after - held, self._path(history, held)
+
+    @staticmethod
+    def _path(history: _History, held: GtidSet) -> tuple[RollForwardFile, ...]:
         first = next((n for n, file in enumerate(history.files) if not file.gtids <= held), len(history.files))
         return tuple(
             RollForwardFile(

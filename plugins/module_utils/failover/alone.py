@@ -13,34 +13,18 @@ import time
 from typing import Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, END, Journal, new_run_id
+from ..journal import BEGIN, END
 from ..refusal import is_operator_name
 from ..replication import continue_alone
 from ..replication.continue_alone import is_in
-from ..replication.effects import ExecutionOptions
-from ..replication.run import converge
-from ..replication.situation import DesiredState
-from ..server.session import Login
 from ..server.state import Member, TermRow
 from ..topology.observe import Members
-from .effects import ReplicationLogin
 from .plan import EMERGENCY, TO_REMAINING, Request
 from .report import Report
-from .run import fail_over
+from .target import Target
 
 MODE = "continue_alone"
 _WITHIN = 30.0
-
-
-@dataclasses.dataclass(frozen=True)
-class Target:
-    """The cluster, and how to connect to it."""
-
-    cluster: str
-    members: Sequence[Member]
-    login: Login
-    replication: ReplicationLogin
-    journal_directory: str
 
 
 def continue_in(city: str, request: Request, target: Target, *, check_only: bool) -> Report:
@@ -49,22 +33,13 @@ def continue_in(city: str, request: Request, target: Target, *, check_only: bool
     :raises HaError: ``unknown_city``, ``decided_by_nobody``, and the errors of a failover or a convergence.
     """
     _check(city, request, target.members)
-    pool = Members(target.members, target.login, connect_within=request.deadline)
-    with contextlib.closing(pool):
-        term = pool.observe(within=request.deadline).term
+    term = target.observe(request.deadline).term
     outside = tuple(m.name for m in target.members if not is_in(m, city))
     if term is not None and any(m.server_uuid == term.primary_uuid and is_in(m, city) for m in term.members):
         report = _lower_k(city, request, target, term, check_only)
     else:
-        report = fail_over(
-            target.members,
-            target.login,
-            target.replication,
-            dataclasses.replace(request, mode=EMERGENCY, lower_k=TO_REMAINING, never=outside),
-            cluster=target.cluster,
-            journal_directory=target.journal_directory,
-            check_only=check_only,
-        )
+        request = dataclasses.replace(request, mode=EMERGENCY, lower_k=TO_REMAINING, never=outside)
+        report = target.fail_over(request, check_only=check_only)
     report.notes.append(
         f"{', '.join(outside)} must not be made to take writes. They rejoin once they reach {city} again; then run the"
         " playbook lossless.mysql_ha.site, which restores k"
@@ -95,17 +70,8 @@ def _check(city: str, request: Request, members: Sequence[Member]) -> None:
 
 
 def _lower_k(city: str, request: Request, target: Target, term: TermRow, check_only: bool) -> Report:
-    login, journal = target.replication, Journal(target.journal_directory, target.cluster, new_run_id())
-    run = functools.partial(
-        converge,
-        target.members,
-        target.login,
-        DesiredState(tuple(target.members), user_prefix=login.user_prefix, ca=login.ca),
-        ExecutionOptions(login.password),
-        cluster=target.cluster,
-        connect_timeout=request.deadline,
-        decide=functools.partial(continue_alone.next_step, city, request.decided_by),
-    )
+    journal, decide = target.new_journal(), functools.partial(continue_alone.next_step, city, request.decided_by)
+    run = functools.partial(target.converge, decide, target.desired(), request.deadline)
     report = Report(journal.run_id, MODE, started_at=time.time())
     done = run(check_only=True)
     if not check_only:

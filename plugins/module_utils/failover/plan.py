@@ -27,7 +27,7 @@ from ..server.state import (
 from ..topology import diagnose as verdicts
 from ..topology import durability, unreplicated
 from ..topology.diagnose import Diagnosis
-from ..topology.lineage import first_term_of_timeline
+from ..topology.lineage import first_term_of_timeline, was_forced_since
 from ..topology.proof import PROVEN, Proof, why_not_stopped
 from ..topology.witnesses import sidecar_problem
 from . import stalled_replicas
@@ -432,6 +432,8 @@ def switchover_target_problems(
                 if silent
                 else "Bring it back into service first (mysql_member, or mysql-ha member bring-back)."
                 if out
+                else "It is in the standby city. Run the playbook lossless.mysql_ha.move_city."
+                if any(m.name == name for m in term.standbys)
                 else "It is a read replica. Choose another server."
                 if read_replica
                 else "Register it with the playbook lossless.mysql_ha.site, then run again.",
@@ -543,7 +545,8 @@ def _emergency_problems(
             make_reason(
                 "no_candidate",
                 "no registered semi-sync replica is reachable" + (", except witnesses" if reachable else ""),
-                "Check the control host's own network, or bring a semi-sync replica back.",
+                "Check the control host's own network, or bring a semi-sync replica back. If they are lost, see"
+                " docs/standby.md.",
                 registered=[m.name for m in term.acknowledgers],
             )
         )
@@ -760,6 +763,7 @@ def next_term(
                 never_promote=role.never_promote,
                 sidecar_port=role.sidecar_port,
                 sidecar_uuid=role.sidecar_uuid,
+                standby=role.standby,
                 read_replica=role.read_replica or is_read_replica(member, start.term),
             )
         )
@@ -775,7 +779,8 @@ def next_term(
                     "too_few_acknowledgers_left",
                     f"{elected} could not commit: it would have {n} semi-sync replicas and wait for {k}",
                     "Bring a semi-sync replica back. If at least one remains, you can instead set lower_k"
-                    " (mysql_ha_lower_k in a playbook) to to_remaining.",
+                    " (mysql_ha_lower_k in a playbook) to to_remaining. If none does, see the playbook"
+                    " lossless.mysql_ha.last_server.",
                     n=n,
                     k=k,
                     following=list(following),
@@ -825,6 +830,18 @@ def check_enough_replicas(
     )
 
 
+def check_not_superseded(term: TermRow, forced: Optional[Mapping[str, Any]]) -> Optional[Refusal]:
+    """Refuse a failover among servers that have missed the forced promotion of this journal record."""
+    primary = term.entry(forced["primary_uuid"]) if forced and was_forced_since(term.term, forced["term"]) else None
+    if primary is None:
+        return None
+    message = f"{primary.name} was promoted by force, and may have transactions that no reachable server knows of"
+    hint = (
+        f"Bring {primary.name} back. If it is lost, run the playbook lossless.mysql_ha.last_server for another server."
+    )
+    return make_refusal(make_reason("term_superseded", message, hint, primary=primary.name))
+
+
 def check_proof(proof: Proof, request: Request) -> Optional[Refusal]:
     """Refuse a promotion without a zero-loss proof, unless an operator accepted data loss by name."""
     if proof.zero_loss == PROVEN or request.accept_data_loss:
@@ -871,7 +888,9 @@ def replicas_to_repoint_early(start: Start, observation: Observation, target: st
     continue. A registered replica that is stopped does not count, and is re-pointed later.
     """
     attached = [name for name in start.acknowledgers if _attached(observation.states[name], start.old_primary_uuid)]
-    others = [name for name in attached if name != target]
+    # In a move between cities, the target's first commit should find its replicas nearby.
+    side = {m.name: m.standby for m in start.term.members}
+    others = sorted((name for name in attached if name != target), key=lambda name: side.get(name) != side.get(target))
     spare = len(attached) - start.term.k
     return tuple(others[: max(spare, 0)])
 

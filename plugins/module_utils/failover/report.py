@@ -39,6 +39,7 @@ class Report:
     notes: list[str] = dataclasses.field(default_factory=list)
     errant: dict[str, str] = dataclasses.field(default_factory=dict)
     read_replicas: dict[str, str] = dataclasses.field(default_factory=dict)
+    last_transaction: dict[str, Any] = dataclasses.field(default_factory=dict)
     events: list[str] = dataclasses.field(default_factory=list)
     journal: str = ""
     topology_before: dict[str, str] = dataclasses.field(default_factory=dict)

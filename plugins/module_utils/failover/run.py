@@ -10,10 +10,10 @@ from __future__ import annotations
 import dataclasses
 import os
 import socket
-from typing import Callable, Mapping, Optional, Sequence
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, END, InterruptedRun, Journal, new_run_id
+from ..journal import BEGIN, END, FORCED, InterruptedRun, Journal, new_run_id
 from ..refusal import Refusal
 from ..server.session import Login, Session
 from ..server.state import Member, Observation
@@ -275,6 +275,13 @@ def _ended_elsewhere(run: Run, resumed: Sequence[InterruptedRun], diagnosis: Dia
     return True
 
 
+def _last_forced(run: Run) -> Optional[Mapping[str, Any]]:
+    try:
+        return run.journal.of_previous_run(FORCED)
+    except HaError:
+        return None  # check mode needs no access to the journals, and a real run has read them by now
+
+
 def _plan_run(run: Run, observation: Observation, diagnosis: Diagnosis) -> Start:
     """Check the preconditions, choose the target of a switchover, and put the plan into the report.
 
@@ -283,6 +290,8 @@ def _plan_run(run: Run, observation: Observation, diagnosis: Diagnosis) -> Start
     start = plan.check_preconditions(run.request, observation, diagnosis)
     if isinstance(start, Refusal):
         run.refuse(start)
+    if refusal := plan.check_not_superseded(start.term, _last_forced(run)):
+        run.refuse(refusal)
     if run.request.mode == PLANNED:
         target = election.choose_switchover_target(run.request, start, observation, diagnosis)
         if isinstance(target, Refusal):

@@ -18,7 +18,7 @@ irreversible one needs proof. In order:
 
 ``decide`` guarantees the following for any input (``tests/unit/keeper`` checks this, also against mutated copies):
 
-1. with a valid lease nothing is done, whatever a peer reports;
+1. with a valid lease nothing is done, whatever a peer reports (a forced promotion ends the lease first);
 2. nothing is done to a server that is unreachable, or is read-only and not offline. One that its own latest membership
    record does not name as primary is only ever fenced, and only if it is a semi-sync replica without super_read_only:
    its promotion was interrupted;

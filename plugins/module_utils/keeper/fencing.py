@@ -30,6 +30,8 @@ END_AGAIN_AFTER = 0.2
 FENCE_AGAIN_AFTER = 2.0
 KEEPALIVE_EVERY = 5.0
 CLOSE_WITHIN = 3.0
+LOGIN_WITHIN = 2.5
+"""For a peer that may be in a distant city: a login takes seven round trips."""
 
 SETTINGS: Mapping[str, Any] = {"lock_wait_timeout": 1}
 """Session settings of the fencing connection. Setting super_read_only waits for commits, so it must time out."""
@@ -339,7 +341,7 @@ class Peer:
             if self._session is None or not self._session.usable:
                 member = self.member
                 self._session = Session.connect(
-                    member.name, member.host, member.port, self._login(), within=self._deadline
+                    member.name, member.host, member.port, self._login(), within=max(self._deadline, LOGIN_WITHIN)
                 )
             fencing_state.put_report(generation, read_peer(self._session, self.member, asked_at, within=self._deadline))
         except HaError as error:

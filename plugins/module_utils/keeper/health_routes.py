@@ -4,18 +4,20 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 import urllib.parse
 from typing import Optional
 
 from .. import prometheus
 from ..errors import HaError
 from ..http_service import Reply, Request, as_json, failure
+from ..topology.lineage import was_forced_since
 from ..units import parse_duration
 from .health import Status, check_health, check_primary, check_replica, replica_lag
 
 METHODS = ("GET", "HEAD", "OPTIONS")
 _PRIMARY = ("/", "/primary", "/read-write", "/leader")
-PATHS = (*_PRIMARY, "/replica", "/read-only", "/health", "/metrics")
+PATHS = (*_PRIMARY, "/replica", "/read-only", "/health", "/metrics", "/term")
 
 
 def answer(request: Request, status: Status, now: float) -> Reply:
@@ -36,6 +38,9 @@ def answer(request: Request, status: Status, now: float) -> Reply:
         )
     if path == "/metrics":
         return Reply(200, prometheus.CONTENT_TYPE, _metrics(status, now).encode())
+    query, superseded = _compare_terms(query, status)
+    if superseded or path == "/term":
+        return Reply(409 if superseded else 200, "text/plain", str(status.get("term") or 0).encode())
     try:
         max_lag = parse_lag(query)
     except HaError as error:
@@ -56,6 +61,18 @@ def answer(request: Request, status: Status, now: float) -> Reply:
     suspended = request.from_haproxy and path in _PRIMARY and now < (status.get("suspended_until") or 0.0)
     reply = as_json(body, 200 if check.passed else 423 if suspended else 503)
     return dataclasses.replace(reply, body=b"") if request.method == "OPTIONS" else reply
+
+
+def _compare_terms(query: str, status: Status) -> tuple[str, bool]:
+    """Return the query without ``terms``, and whether this server has missed a forced promotion.
+
+    With that parameter, a proxy passes on the answers of all members to ``/term``. It changes only this response.
+    """
+    given = re.search(r"(?:^|&)terms=([0-9,-]*)$", query)
+    if given is None:
+        return query, False
+    own, terms = status.get("term"), map(int, re.findall(r"[0-9]{1,19}", given[1]))
+    return query[: given.start()], bool(own and any(was_forced_since(own, each) for each in terms))
 
 
 def parse_lag(query: str) -> Optional[float]:

@@ -87,6 +87,7 @@ class LocalState(SharedState):
         super().__init__(wake)
         self._seen: Optional[LocalStatus] = None
         self._gone = ""
+        self._superseded = (0, 0)
         self._beat: Optional[Beat] = None
         self._trouble: dict[str, str] = {}
         self._order: Optional[int] = None
@@ -112,6 +113,15 @@ class LocalState(SharedState):
             self._beat = beat
             self._trouble.pop("heartbeat", None)
         self._wake()
+
+    def put_peer_term(self, own_term: int, peer_term: int) -> None:
+        self._superseded = own_term, peer_term
+        self._wake()
+
+    def peer_term(self, seen: Optional[LocalStatus]) -> int:
+        """Return the newer term that a peer has shown during the local server's current one, or 0."""
+        own_term, peer_term = self._superseded
+        return peer_term if seen is not None and seen.term == own_term else 0
 
     def put_commit_time(self, seconds: float) -> None:
         with self._condition:

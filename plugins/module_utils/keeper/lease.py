@@ -30,6 +30,7 @@ import dataclasses
 import math
 from typing import Optional
 
+from ..topology.lineage import was_forced_since
 from .lease_quorum import Confirmation
 
 NOTHING = "nothing"
@@ -198,7 +199,7 @@ class Facts:
     """Everything known at ``now``.
 
     ``gone``: why the local server has refused connections since ``seen``. ``confirmation``: the result of polling
-    the semi-sync replicas.
+    the semi-sync replicas. ``peer_term``: the newest term in which a peer has named another primary.
     """
 
     now: float
@@ -207,6 +208,7 @@ class Facts:
     gone: str = ""
     stopping: bool = False
     confirmation: Optional[Confirmation] = None
+    peer_term: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -339,6 +341,8 @@ def _candidate(facts: Facts, timing: Timing) -> Claim:
         return Claim(NOBODY, "not_primary", f"term {seen.term} names another primary ({seen.primary_uuid})")
     if not seen.writable:
         return Claim(NOBODY, "read_only", "the local server is read-only or offline")
+    if was_forced_since(seen.term, facts.peer_term):
+        return Claim(NOBODY, "superseded", f"another server was promoted by force: a peer has term {facts.peer_term}")
     return Claim(CANDIDATE, "primary", f"primary of term {seen.term}")
 
 

@@ -249,7 +249,8 @@ class Loop:
         """Return the current facts. The clock is read after the shared state, so no fact can be from the future."""
         seen, beat, gone, _trouble = self._local_state.read()
         confirmation = self._quorum.confirmation(seen.term, seen.revision) if self._quorum and seen else None
-        return lease.Facts(self._env.clock(), seen, beat, gone, self._stopping, confirmation)
+        peer_term = self._local_state.peer_term(seen)
+        return lease.Facts(self._env.clock(), seen, beat, gone, self._stopping, confirmation, peer_term)
 
     def _poll_replicas(self, facts: lease.Facts) -> None:
         """Stay connected to the semi-sync replicas while primary, and poll them if a heartbeat is late."""

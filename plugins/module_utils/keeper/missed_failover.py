@@ -43,10 +43,10 @@ def missed_term(local: Sample, own: TermRow, others: Iterable[TermRow]) -> Optio
         return None if local.offline or repointed or newest.primary_uuid == local.server_uuid else newest
     if not _was_left_running(local):
         return None
-    was_registered = any(member.server_uuid == local.server_uuid for member in own.acknowledgers)
+    rejoins = any(member.server_uuid == local.server_uuid for member in (*own.acknowledgers, *own.standbys))
     # A catch-up before the promotion may have left it with the new primary as its source, and its receiver stopped.
     follows = local.source_uuid == newest.primary_uuid and (is_registered or local.receiver != OFF)
-    return newest if was_registered and not follows and newest.primary_uuid != local.server_uuid else None
+    return newest if rejoins and not follows and newest.primary_uuid != local.server_uuid else None
 
 
 def read_term(session: Session) -> Optional[TermRow]:

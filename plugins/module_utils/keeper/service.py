@@ -58,6 +58,7 @@ from .replica import ReplicaMonitor
 from .restart import Restart
 from .status import clock
 from .switchover_worker import SwitchoverWorker
+from .term_watch import TermWatch
 from .unreadable_relay_log import UnreadableRelayLog
 from .waiting_clients import WaitingClients
 
@@ -326,9 +327,9 @@ def _remove_vip(vip: Vip) -> None:
         address.end_connections(vip)
 
 
-def _connect_to_peer(settings: config.Config, member: Member) -> Session:
+def _connect_to_peer(settings: config.Config, member: Member, least: float = 1.0) -> Session:
     # A slower answer would be too old to renew the lease. A login takes several, and must be retried before long.
-    within = min(max(settings.timing.lease - settings.timing.heartbeat_interval, 1.0), 5.0)
+    within = min(max(settings.timing.lease - settings.timing.heartbeat_interval, least), 5.0)
     return Session.connect(
         member.name, member.host, member.port, settings.peer_login, within=within, settings=replica_poller.SETTINGS
     )
@@ -341,9 +342,11 @@ def _start_polling_peers(
     guard: AcknowledgerGuard,
 ) -> None:
     connect = functools.partial(_connect_to_peer, settings)
+    distant = functools.partial(connect, least=fencing.LOGIN_WITHIN)
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
     replica_poller.LocalReader(quorum, opener, connect, clock, guard).start()
-    MissedFailover(local_state, opener, connect, clock, functools.partial(log, WARNING)).start()
+    MissedFailover(local_state, opener, distant, clock, functools.partial(log, WARNING)).start()
+    TermWatch(local_state, opener, distant, clock).start()
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
     limits = flow_control.Settings(settings.max_failover_lag, settings.timing, settings.run_directory)
     inform = functools.partial(log, INFO)

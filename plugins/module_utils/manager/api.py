@@ -60,6 +60,7 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
         layout       the options of ``mysql_layout_info``, for ``mysql-ha layout``; acknowledgements is the configured
                      k, or 0
         schema_damage   [str] how a dump or a statement has damaged the schema lossless_ha, or stopped the appliers
+        standby       None, or {city, members, rpo_s (None if unknown), moving (both cities acknowledge)}
         withdrawn_proofs  [{member, server_uuid, old_term, run_id, gtids, archive, evidence, given_up, message,
                      next_step, at}] failovers that lost acknowledged transactions, until an operator gives those up
         last_recovery   an entry of recoveries(), or None; a member operation appears only while it runs

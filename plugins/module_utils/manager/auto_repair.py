@@ -24,6 +24,7 @@ from __future__ import annotations
 from typing import Mapping, Sequence
 
 from ..server.state import OFF, Member, TermRow
+from ..topology.lineage import was_forced_since
 from .sample import Sample
 from .verdict import Answer
 
@@ -35,6 +36,7 @@ def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: S
     """Return the members that replicate from the primary and should be registered as semi-sync replicas, sorted.
 
     That includes an old primary that is still fenced, and a member whose registration stopped before it acknowledged.
+    On a last server, a registration is complete only when semi-sync has resumed.
     """
     configured = {member.name for member in members if member.acknowledges}
     by_uuid = {member.server_uuid: member for member in term.members}
@@ -43,9 +45,9 @@ def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: S
         if not isinstance(answer, Sample) or name not in configured or answer.server_uuid == term.primary_uuid:
             continue
         entry = by_uuid.get(answer.server_uuid)
-        if entry is None or entry.out or entry.read_replica:
+        if entry is None or entry.out or entry.read_replica or entry in term.standbys:
             continue
-        if entry.acknowledges and (answer.replica_enabled or answer.offline):
+        if term.k and entry.acknowledges and (answer.replica_enabled or answer.offline):
             continue
         if answer.attached_to(term.primary_uuid) and not answer.writable:
             found.append(name)
@@ -149,11 +151,14 @@ def retry_delay(refused: int, longest: float = RETRY_MAX) -> float:
 
 
 def old_primaries_to_fence(term: TermRow, answers: Mapping[str, object]) -> tuple[str, ...]:
-    """Return the members that still serve as the primary of an earlier term, and have no keeper."""
+    """Return the writable primaries of an earlier term, and that no keeper can be relied on to fence.
+
+    After a forced promotion, the keeper may be unable to reach any server that knows of it.
+    """
     return tuple(
         name
         for name, each in answers.items()
-        if isinstance(each, Sample) and each.writable and not each.offline and not each.keeper_runs
+        if isinstance(each, Sample) and each.writable and not each.offline
         if each.term and each.term.term < term.term and each.term.primary_uuid == each.server_uuid != term.primary_uuid
-        if term.entry(each.server_uuid)
+        if term.entry(each.server_uuid) and (not each.keeper_runs or was_forced_since(each.term.term, term.term))
     )

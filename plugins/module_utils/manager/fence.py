@@ -23,4 +23,4 @@ def fence_old_primary(config: ClusterConfig, name: str, term: TermRow) -> str:
             LiveEffects(pool, config.name, config.replication, deadline=within).fence(name)
         except HaError as error:
             return f"it is writable, and cannot be fenced: {error.message}"
-    return "the manager has fenced it. To let it rejoin, run there: systemctl start lossless-mysql-ha-keeper"
+    return "the manager has fenced it. It rejoins once lossless-mysql-ha-keeper runs there and reaches the others"

@@ -95,6 +95,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
         "(SELECT IF(MAX(THREAD_ID), NULL, MAX(LAST_ERROR_MESSAGE))"
         " FROM performance_schema.replication_applier_status_by_worker)",
     ),
+    ("received_until", "UNIX_TIMESTAMP(c.LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP)"),
 )
 WITNESS_STATEMENT = f"WITNESS {witness.STATUS}"
 NAMES = tuple(name for name, _expression in _COLUMNS)
@@ -161,7 +162,7 @@ def statement(
         "log_waits": log_waits,
     }
     # Short aliases, because the server sends them with every result.
-    columns = ",".join(f"{expression} AS c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
+    columns = ",".join(f"{expression} c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
     return "SELECT " + columns.format(**values) + (_DETAILS if detailed else "") + _FROM
 
 
@@ -240,6 +241,7 @@ class Reader:
             client_error=self._errors.recent(asked_at),
             activity=self._activity,
             keeper_problems=self._problems,
+            received_until=float(row[34] or 0.0),
             applier_stopped=row[33] is not None,
             stopped_by_dump=bool(row[33] and dump_transaction(_text(row[33]))),
         )

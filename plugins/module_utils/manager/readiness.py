@@ -128,7 +128,7 @@ def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optiona
         return WAITING
     term = watched.term
     waits = sample.source_enabled and (sample.clients is None or sample.source_active)
-    return OPEN if waits and (term is None or sample.wait_count >= term.k) else UNSAFE
+    return OPEN if waits and (term is None or sample.wait_count >= term.k > 0) else UNSAFE
 
 
 def _committed(

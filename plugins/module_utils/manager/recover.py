@@ -18,6 +18,7 @@ from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
 from ..failover.run import fail_over, new_run_id
 from ..server.session import Session
+from ..topology import standby
 from ..topology.proof import UNPROVEN
 from . import hook_template, hooks
 from .config import APPROVE, ClusterConfig, Hook
@@ -59,7 +60,8 @@ def run_failover(
 ) -> Report:
     """Run the failover procedure."""
     return fail_over(
-        config.candidates,
+        # A failover from a dead primary does not wait for the standby city.
+        standby.with_roles(config.candidates, silent) if silent else config.candidates,
         config.login,
         config.replication,
         request,

@@ -92,7 +92,7 @@ class Repairs:
     def _check_sources(self, cluster: WatchedCluster, found: Verdict, tick: Tick, now: float) -> None:
         """Fence or repoint the members that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
-        allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin
+        allowed = cluster.commits and config.rules.rejoin
         names: Sequence[str] = ()
         repair = functools.partial(self._follow, cluster)
         if term is not None and allowed:

@@ -40,6 +40,7 @@ class Sample:
     * ``refused``: how often a primary has refused clients that another server would serve. ``client_error``: an error
       that they are getting.
     * ``activity``, ``keeper_problems``: from the last detailed poll. The latter is None if no keeper reported.
+    * ``received_until``: when the last transaction that it received was committed, by the primary's clock.
     """
 
     name: str
@@ -85,6 +86,7 @@ class Sample:
     client_error: Optional[ClientError] = None
     activity: Optional[Activity] = None
     keeper_problems: Optional[tuple[Problem, ...]] = None
+    received_until: float = 0.0
 
     @property
     def keeper_runs(self) -> bool:

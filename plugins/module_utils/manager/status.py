@@ -8,12 +8,14 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..server import host_report
 from ..server.state import Member, Observation, TermRow
+from ..topology import standby
 from . import readiness, stall_status
 from .config import ClusterConfig
 from .failover_dry_run import simulate_failover
 from .full_check import FullCheck
 from .policy import Decision, Hold, Pause, cooldown
 from .sample import Sample
+from .verdict import BUSY_MISSES
 from .view import View
 
 PRIMARY, REPLICA, NO_ROLE = "primary", "replica", "none"
@@ -80,6 +82,7 @@ def cluster_status(
             }
             for m in view.config.members
         },
+        "standby": _standby(view),
         "schema_damage": _schema_damage(view, survey),
         "withdrawn_proofs": list(withdrawals),
         "last_recovery": last,
@@ -87,6 +90,15 @@ def cluster_status(
         "layout": layout_options(view.config, term),
         "updated_at": view.updated_at,
     }
+
+
+def _standby(view: View) -> Optional[dict[str, Any]]:
+    """An unreachable replica counts with its last answer. Without the primary's, the RPO is unknown."""
+    marks = view.watched.marks.items()
+    samples = [m.sample for name, m in marks if m.sample and (name != view.verdict.primary or m.misses <= BUSY_MISSES)]
+    return standby.as_status(
+        view.watched.term, {s.server_uuid: max(s.received_until, s.beat_written_at) for s in samples}
+    )
 
 
 def _schema_damage(view: View, survey: Optional[FullCheck]) -> list[str]:
@@ -113,6 +125,7 @@ def _witness(view: View, member: Member, survey: Optional[FullCheck]) -> dict[st
 def layout_options(config: ClusterConfig, term: Optional[TermRow] = None) -> dict[str, Any]:
     """Return the layout planner's input. As in a failover, a restriction in the membership record applies too."""
     recorded = {m.name: m for m in term.members} if term else {}
+    standbys = {m.name for m in term.standbys} if term else {m.name for m in config.members if m.standby}
     return {
         "managers": None,
         "round_trips": [],
@@ -125,10 +138,11 @@ def layout_options(config: ClusterConfig, term: Optional[TermRow] = None) -> dic
                 "zone": m.zone,
                 "city": m.city,
                 "priority": m.priority,
-                "acknowledges": m.acknowledges and not recorded.get(m.name, m).read_replica,
+                "acknowledges": m.acknowledges and (m.name in standbys or not recorded.get(m.name, m).read_replica),
                 "replication_delay": m.replication_delay,
                 "never_promote": m.never_promote or recorded.get(m.name, m).never_promote,
                 **({"witness": True} if m.witness else {}),
+                **({"standby": True} if m.name in standbys else {}),
             }
             for m in config.members
         ],

@@ -29,7 +29,7 @@ from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from ..mysql_errors import ER
 from ..server.state import CONNECTING, ON, REFUSED, TermRow, database_servers, never_acknowledged
-from ..topology.durability import freeze_required
+from ..topology.durability import RPO_SUSPENDED, freeze_required
 from . import schema_damage
 from .sample import PollFailure, Sample
 
@@ -216,6 +216,7 @@ class Verdict:
     * ``primary``: a member's name, or empty. ``suspected``: see ``ClusterState``.
     * ``closed``: the primary is reachable but not writable. ``turned``: an unfinished failover caused that.
     * ``stalled``: the primary is due to be moved because clients cannot commit.
+    * ``alone``: the primary commits as the last server, without semi-sync.
     """
 
     verdict: str
@@ -229,6 +230,7 @@ class Verdict:
     closed: bool = False
     turned: bool = False
     stalled: bool = False
+    alone: bool = False
 
 
 # --- state -----------------------------------------------------------------------------------------------------------
@@ -435,6 +437,8 @@ def _judge_reachable(
         return Verdict(DEGRADED, (finding,), closed=True, turned=bool(turned))
     still = sample.asked_at - mark.beat_from
     if still < timing.stall:
+        if not term.k:
+            return Verdict(DEGRADED, (RPO_SUSPENDED,), alone=True)
         if not sample.source_enabled:
             return Verdict(DEGRADED, (f"{name} does not wait for semi-sync acknowledgements",))
         if mark.heartbeat_stall >= timing.stall:

@@ -287,7 +287,7 @@ class Manager:
         now = self._wall()
         stall = self._assess_stall(cluster, watched, detected, now)
         found = write_stall.amend(detected, stall)
-        cluster.commits = detected.verdict == verdict.HEALTHY
+        cluster.commits = detected.verdict == verdict.HEALTHY or detected.alone
         if cluster.commits and not (stall.symptom and stall.symptom.total):
             cluster.good_at = now
             if cluster.check_refusals and not stall.symptom:

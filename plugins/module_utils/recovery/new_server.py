@@ -20,6 +20,7 @@ from ..server.executed import read_executed
 from ..server.read import read_state
 from ..server.session import CloneLogin, Login, Session
 from ..server.state import Member, ServerState, TermRow
+from ..topology import standby
 from ..topology.proof import UNPROVEN
 from ..units import format_size
 from . import plan
@@ -162,7 +163,7 @@ def first_record(checkpoint: Checkpoint, layout: Layout, primary: ServerState) -
     timelines = max(checkpoint.timeline - int(checkpoint.restored["timeline"]), 0)
     members = tuple(
         dataclasses.replace(each, server_uuid=checkpoint.members[each.name], read_replica=not each.acknowledges)
-        for each in layout.members
+        for each in standby.with_roles(layout.members, primary.name)
         if each.name in checkpoint.members
     )
     return TermRow(

@@ -174,7 +174,7 @@ def binlog_source(hosts: Sequence[HostState]) -> Optional[HostState]:
 
 def first_primary(members: Sequence[Member], preferred: str) -> str:
     """Return the name of the first primary: the preferred member, or else the promotable one of highest priority."""
-    return min(members, key=lambda each: (not each.promotable, each.name != preferred, -each.priority)).name
+    return min(members, key=lambda m: (not m.promotable, m.name != preferred, m.standby, -m.priority)).name
 
 
 def clone_rounds(names: Sequence[str]) -> list[dict[str, str]]:

@@ -21,6 +21,7 @@ from ..server.session import Login, Session
 from ..server.state import Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology.observe import Members
 from .config import Config
+from .peers import POLL_TIMEOUT as DISTANT_TIMEOUT
 from .verdict import newest_term
 
 POLL_INTERVAL = 0.2
@@ -77,7 +78,9 @@ class WriteResumer:
             if own.writable:
                 self._log_once("this server is writable")
                 return True
-            observation = self._peers.observe(within=POLL_TIMEOUT)
+            # A standby city that was promoted meanwhile must get the time to say so.
+            distant = own.term is not None and own.term.standbys
+            observation = self._peers.observe(within=DISTANT_TIMEOUT if distant else POLL_TIMEOUT)
             term = newest_term(own.term, observation.term)
             if term is None or term.primary_uuid != own.server_uuid:
                 return False
@@ -110,7 +113,7 @@ class WriteResumer:
             DesiredState(members, user_prefix=settings.prefix),
             MEANS,
             cluster=settings.cluster,
-            connect_timeout=POLL_TIMEOUT,
+            connect_timeout=DISTANT_TIMEOUT if any(m.standby for m in members) else POLL_TIMEOUT,
             decide=reopen.next_step,
             logins={own.name: Login(settings.root, unix_socket=settings.socket)},
             silent=silent,

@@ -341,7 +341,7 @@ class Rejoin:
         counted = {m.name for m in term.acknowledgers} | {new_primary.name, self._request.name}
         desired = dataclasses.replace(
             self._desired,
-            k=term.k,
+            k=max(term.k, 1),
             acknowledgement=term.acknowledgement,
             primary="",
             expendable=expendable,

@@ -25,7 +25,7 @@ from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason
 from ..server.read import read_state
 from ..server.session import Session
-from ..server.state import OFF, TO_BE_CLONED, VERIFIED, Observation, Rejoin, ServerState
+from ..server.state import OFF, TO_BE_CLONED, VERIFIED, Observation, Rejoin, ServerState, database_servers
 from ..topology.observe import Members
 from . import errant, peers
 from .announce import announce
@@ -65,13 +65,27 @@ class Attempt:
 def is_allowed(state: ServerState, gtids: GtidSet, found: Replica, as_primary: GtidSet = EMPTY) -> bool:
     """Return whether the server may be cloned without an operator, if these GTIDs are proven unacknowledged. Pure.
 
-    It must be a server in service that a failover deregistered. Transactions of its own need an operator, because a
-    client may have received OK, unless they are among ``as_primary`` (``Finding.unacknowledged``).
+    It must be in service, and either in the standby city or deregistered by a failover. Transactions of its own need an
+    operator, because a client may have received OK, unless they are among ``as_primary`` (``Finding.unacknowledged``).
     """
     entry = next((m for m in found.term.members if m.server_uuid == state.server_uuid), None)
-    if entry is None or entry.acknowledges or entry.read_replica or entry.out or entry.replication_delay:
+    if entry is None or entry.acknowledges or entry.out or entry.replication_delay:
+        return False
+    if entry.read_replica and entry not in found.term.standbys:
         return False
     return gtids.of([state.server_uuid]) <= as_primary
+
+
+def is_last_standby_copy(server_uuid: str, found: Replica, observation: Observation) -> bool:
+    """Return whether this server must keep its data until another one of the standby city has been cloned. Pure.
+
+    A failover can leave all of them ahead of the new primary. The last one in the membership record then waits.
+    """
+    uuids = [m.server_uuid for m in database_servers(found.term.standbys)]
+    others = [state for uuid in uuids if uuid != server_uuid and (state := observation.by_uuid(uuid))]
+    if server_uuid not in uuids or any(s.follows(found.primary.server_uuid) for s in others):
+        return False
+    return all(uuids.index(s.server_uuid) < uuids.index(server_uuid) for s in others)
 
 
 def donor_for(state: ServerState, found: Replica, observation: Observation) -> Union[ServerState, Reason]:
@@ -113,7 +127,11 @@ class Cloner:
 
     def _start(self, last: Attempt) -> str:
         login, state = self.settings.clone, read_state(self.local(), within=_WITHIN)
-        donor = donor_for(state, self.found, self.others.observe(within=peers.POLL_TIMEOUT))
+        observation = self.others.observe(within=peers.POLL_TIMEOUT)
+        if not last.number and is_last_standby_copy(state.server_uuid, self.found, observation):
+            self.log("the clone waits until another server of the standby city replicates")
+            return self._wait()
+        donor = donor_for(state, self.found, observation)
         if isinstance(donor, Reason):
             return self._give_up(last, donor.message)
         if login is None or last.number >= MAX_ATTEMPTS:

@@ -99,7 +99,9 @@ def judge_peers(
             waited,
             timeouts,
         )
-    required = max(1, len(observation.answers) - 1)
+    # A standby city that is lost must not delay the start. It takes no part in a failover.
+    distant = {m.name for m in term.standbys if not m.acknowledges} & observation.silent.keys() if term else set()
+    required = max(1, len(observation.answers) - len(distant) - 1)
     if len(states) < required:
         return _or_unknown(
             "too_few_peers_answer",

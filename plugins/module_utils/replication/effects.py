@@ -257,7 +257,7 @@ class StepExecutor:
         self._guard(
             in_force and row["primary_uuid"] == step.server_uuid, session, "the membership record names another primary"
         )
-        enabled = semi_sync.source_wait_count(session, within=self._options.statement) >= max(int(row["k"]), 1)
+        enabled = semi_sync.source_wait_count(session, within=self._options.statement) >= int(row["k"])
         self._guard(enabled, session, "it does not wait for k semi-sync acknowledgements")
         session.execute("SET GLOBAL super_read_only = OFF", within=self._options.statement)
         session.execute("SET GLOBAL read_only = OFF", within=self._options.statement)
@@ -321,20 +321,53 @@ class StepExecutor:
         self._require_primary_unchanged(self._pool.session(primary.name), primary)
         self._remove_source(session, state, self._errant(situation))
 
-    def _do_TakeOver(self, step: steps.TakeOver, session: Session, state: ServerState, situation: Situation) -> None:
-        within, stall = self._options.statement, self._options.stall
-        self._do_Disarm(steps.Disarm(step.name, step.server_uuid), session, state, situation)
+    def _do_EndWaitingCommits(
+        self, step: steps.EndWaitingCommits, session: Session, state: ServerState, situation: Situation
+    ) -> None:
+        self._require_primary_unchanged(session, state)
+        semi_sync.end_waiting_commits(session, within=self._options.statement)
+
+    def _do_StopReceiver(
+        self, step: steps.StopReceiver, session: Session, state: ServerState, situation: Situation
+    ) -> None:
         receivers.stop(self._pool, step.name, within=self._options.connect)
-        if state.received - state.stored and state.own_entry:
-            link = self._link(situation, step.name, account_of(self._desired, state))
-            sidecar = dataclasses.replace(link.target, replication_port=state.own_entry.sidecar_port, witness=True)
-            link = dataclasses.replace(link, target=sidecar)
-            receivers.repoint_server(self._pool, state, link, acknowledge=None, within=stall)
+
+    def _do_CatchUp(self, step: steps.CatchUp, session: Session, state: ServerState, situation: Situation) -> None:
+        self._apply(session, state, situation, step.gtids, step.donor)
+
+    def _apply(
+        self, session: Session, state: ServerState, situation: Situation, gtids: GtidSet, donor: str = ""
+    ) -> repoint.Threads:
+        """Let a future primary apply transactions from a donor, its sidecar or its relay log. Stop its receiver."""
+        within, user = self._options.statement, account_of(self._desired, state)
+        self._do_Disarm(steps.Disarm(state.name, state.server_uuid), session, state, situation)
+        receivers.stop(self._pool, state.name, within=self._options.connect)
+        if state.applier and state.applier.delay:
+            repoint.start(session, within=within)
+            repoint.set_delay(session, 0, within=self._options.stall)
+        if gtids - state.stored and state.own_entry:
+            link = self._link(situation, donor or state.name, user)
+            if not donor:
+                sidecar = dataclasses.replace(link.target, replication_port=state.own_entry.sidecar_port, witness=True)
+                link = dataclasses.replace(link, target=sidecar)
+            receivers.repoint_server(self._pool, state, link, acknowledge=None, within=self._options.stall)
         repoint.start_applier(session, within=within)
-        threads = repoint.wait_executed(session, state.received, within=within, stall=stall)
+        repoint.wait_executed(session, gtids, within=within, stall=self._options.stall)
+        threads = repoint.stop_receiver(session, within=self._options.connect)
+        # An applier rolls back a partly received transaction when it gets another source, or else after a minute.
+        for other in situation.observation.database_servers.values():
+            if threads.begun and other is not state and other.received <= threads.executed and not other.fenced:
+                link = self._link(situation, other.name, user)
+                receivers.repoint_server(self._pool, state, link, acknowledge=None, within=within)
+                repoint.wait_transaction_end(session, within=self._options.connect)
+                threads = repoint.stop_receiver(session, within=self._options.connect)
+        return threads
+
+    def _do_TakeOver(self, step: steps.TakeOver, session: Session, state: ServerState, situation: Situation) -> None:
+        within, threads = self._options.statement, self._apply(session, state, situation, state.received)
         self._still_locked()
         self._guard(threads.retrieved | threads.executed == state.received, session, "it has received more")
-        self._guard(self._revision(session) == step.row.revision - 1, session, "the membership record changed")
+        self._guard(self._revision(session) < step.row.revision, session, "the membership record changed")
         self._remove_source(session, state, receivers.no_errant)
         session.execute("SET GLOBAL super_read_only = OFF", within=within)
         schema.write_term(session, dataclasses.replace(step.row, run_id=self._run_id), within=within)

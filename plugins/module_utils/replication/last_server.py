@@ -22,7 +22,7 @@ from .situation import DesiredState, Situation
 def decide(situation: Situation, desired: DesiredState) -> Union[steps.TakeOver, Refusal, None]:
     """Return None in any other situation."""
     term, seen = situation.term, situation.observation
-    if term is None or not term.n or any(state.in_group for state in seen.states.values()):
+    if term is None or not (term.n and term.k) or any(state.in_group for state in seen.states.values()):
         return None
     quorum = [m for m in term.members if m in term.acknowledgers or m.server_uuid == term.primary_uuid]
     left = [state for state in (seen.by_uuid(m.server_uuid) for m in quorum) if state]

@@ -188,7 +188,7 @@ class _MemberPlanner(Planner):
         if own.writable or self.request.operation != START:
             if not own.writable:
                 found.append(f"{own.name} is read-only")
-            if not self._is_lossless_source() or own.semi_sync.wait_count < self._k:
+            if self._k and (not self._is_lossless_source() or own.semi_sync.wait_count < self._k):
                 wanted = f"{self._k} acknowledgements (AFTER_SYNC, no timeout)"
                 found.append(f"{own.name} does not wait for {wanted}")
         found += [
@@ -266,7 +266,13 @@ class _MemberPlanner(Planner):
     def decide(self) -> Decision:
         stages = {
             TAKE_OUT: (self._deregister, self._stop_acknowledging),
-            BRING_BACK: (self._replicate, self._catch_up_applied, self._register, self._acknowledge_if_registered),
+            BRING_BACK: (
+                self._replicate,
+                self._catch_up_applied,
+                self._register,
+                self._acknowledge_if_registered,
+                self._resume_semi_sync,
+            ),
             REPOINT: (self._replicate, self._acknowledge_if_registered),
             START: (self._start, self._acknowledge_if_registered),
             STOP: (self._stop,),

@@ -46,9 +46,10 @@ from ..server.state import (
 )
 from ..server.unfit_tables import check_engines, table_findings
 from ..topology import reattachment
-from ..topology.durability import availability_risks, format_acknowledgement
+from ..topology.diagnose import primary_of_record
+from ..topology.durability import RPO_SUSPENDED, availability_risks, format_acknowledgement
 from . import last_server, refusals, steps, witness_plan
-from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
+from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, apply_standby, find_primary
 from .steps import Step
 
 LAG_ALLOWED = 100
@@ -71,7 +72,10 @@ _Stage = Callable[[], Optional[Decision]]
 
 def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, ``Settled`` if there is none, or a ``Refusal`` with all reasons if the run must stop."""
-    desired = apply_out_of_service(witness_plan.with_recorded_witnesses(desired, situation), situation)
+    desired = witness_plan.with_recorded_witnesses(desired, situation)
+    first = "" if situation.term else desired.primary
+    desired = apply_standby(desired, primary_of_record(situation.observation)[0] or first)
+    desired = apply_out_of_service(desired, situation)
     if way_back := last_server.decide(situation, desired):
         return way_back
     primary = find_primary(situation, desired)
@@ -160,6 +164,7 @@ class Planner:
             self._grow,
             self._shrink,
             lambda: self._attach(self._registered_to_clone()),
+            self._resume_semi_sync,
             self._raise_k,
             self._update_description,
             lambda: witness_plan.apply_sidecar_record(
@@ -173,6 +178,12 @@ class Planner:
         if self.term is None:
             raise defect("no membership record")
         return self.term.k
+
+    @property
+    def _wait_count(self) -> int:
+        """Return the acknowledgements that a commit needs. MySQL's variable is at least 1 on a last server too."""
+        semi = self.primary.semi_sync
+        return semi.wait_count if semi.source_enabled or self.term is None or self.term.k else 0
 
     # --- fences ------------------------------------------------------------------------------------------------------
     def _lift_own_fence(self) -> Optional[Decision]:
@@ -471,6 +482,8 @@ class Planner:
             self.primary,
             spare=spare,
         )
+        side = {m.name: m.standby for m in self.desired.members}
+        donors = sorted(donors, key=lambda each: side[each.name] != side[state.name])
         facts = self.situation.facts_of
         donor = choose_donor(
             state,
@@ -546,7 +559,7 @@ class Planner:
     def _enable_semi_sync(self, k: int) -> Optional[Decision]:
         """Make the primary wait for at least k. A higher count is lowered by another stage, after the record."""
         semi = self.primary.semi_sync
-        if self._is_lossless_source() and semi.wait_count >= k:
+        if not k or (self._is_lossless_source() and semi.wait_count >= k):
             return None
         if len(self._active()) < k:
             return self._too_few_replicas(
@@ -606,7 +619,7 @@ class Planner:
         if self.desired.k < self._k:
             what = f"wait for {self.desired.k} instead of {self._k}"
             return self._write_record(set(self.registered), self.desired.k, what)
-        if self.primary.semi_sync.wait_count > max(self._k, self.desired.k):
+        if self._wait_count > max(self._k, self.desired.k):
             return steps.Arm(self.primary.name, self.primary.server_uuid, max(self._k, self.desired.k))
         return None
 
@@ -647,8 +660,7 @@ class Planner:
                 f"cannot deregister {', '.join(m.name for m in gone)}: {self._k} of the others must have every commit",
                 "First bring back or add another semi-sync replica. With k = n none can be removed: lower k first.",
             )
-        semi = self.primary.semi_sync
-        if len(self._active(stay)) < semi.wait_count:
+        if self._k and len(self._active(stay)) < self._wait_count:
             # The wait count was raised but not yet recorded. The record promises k, so waiting for k is enough.
             return steps.Arm(self.primary.name, self.primary.server_uuid, self._k)
         names = tuple(m.name for m in gone)
@@ -719,8 +731,15 @@ class Planner:
         uuids = set(self.registered) | {s.server_uuid for s in newcomers}
         return self._write_record(uuids, self._k, what, also=newcomers)
 
+    def _resume_semi_sync(self) -> Optional[Decision]:
+        """Let a last server wait for acknowledgements again, as soon as a replica sends them."""
+        if self._k or not self._active():
+            return None
+        k = min(max(self.desired.k, 1), len(self._active()))
+        return self._enable_semi_sync(k) or self._write_record(set(self.registered), k, "semi-sync resumed")
+
     def _raise_k(self) -> Optional[Decision]:
-        if self.desired.k <= self._k:
+        if self.desired.k <= self._k or not self._k:
             return None
         if self.primary.semi_sync.wait_count < self.desired.k:
             return self._enable_semi_sync(self.desired.k)
@@ -743,7 +762,7 @@ class Planner:
         """Write a record with these semi-sync replicas. Its commit needs the primary's current wait count."""
         active = self._active(uuids)
         holders = active + [s for s in also if s not in active]
-        needed = max(k, self.primary.semi_sync.wait_count)
+        needed = max(k, self._wait_count)
         if len(self._active()) < needed:
             return self._too_few_replicas(
                 f"the change to the membership record ({what}) needs {needed} acknowledgements",
@@ -816,7 +835,9 @@ class Planner:
         for member in self.desired.members:
             if member.out:
                 yield f"{member.name} is out of service ({member.out}) and was left unchanged"
-        if self.term and self.term.read_replicas:
+        if self.term and not self.term.k:
+            yield RPO_SUSPENDED
+        elif self.term and self.term.read_replicas:
             # Read replicas look like spare servers, but are not.
             yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:

@@ -133,6 +133,13 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
             term=donor.term,
             semi_sync=_semi(state, replica_enabled=False, replica_active=False),
         )
+    if isinstance(step, steps.EndWaitingCommits):
+        semi = _semi(state, source_enabled=False, source_active=False, wait_sessions=0)
+        return change(state, semi_sync=semi, read_only=True, super_read_only=True, offline_mode=True)
+    if isinstance(step, steps.StopReceiver):
+        return _with_stopped_receiver(state)
+    if isinstance(step, steps.CatchUp):
+        return change(state, executed=state.executed | step.gtids)
     if isinstance(step, steps.TakeOver):
         semi = _semi(state, source_enabled=False, replica_enabled=False, replica_active=False)
         detached = change(state, receiver=None, applier=None, channels=(), semi_sync=semi)
@@ -176,6 +183,12 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
         term = situation.term if step.applied else state.term
         return change(state, receiver=receiver, executed=executed, term=term)
     return state
+
+
+def _with_stopped_receiver(state: ServerState) -> ServerState:
+    sidecar = _with_stopped_receiver(state.sidecar) if isinstance(state.sidecar, ServerState) else state.sidecar
+    receiver = state.receiver and dataclasses.replace(state.receiver, state=OFF)
+    return dataclasses.replace(state, receiver=receiver, sidecar=sidecar)
 
 
 def _emptied(witness: ServerState) -> ServerState:

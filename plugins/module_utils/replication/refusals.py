@@ -314,7 +314,7 @@ def _primary_quorum(
     observation, term = situation.observation, situation.term
     silent = sorted(m.name for m in desired.members if m.name in observation.silent)
     evidence = {name: observation.silent[name].message for name in silent}
-    if term is None or (state.writable and not state.fenced):
+    if term is None or not term.k or (state.writable and not state.fenced):
         return
     reachable = [m for m in term.acknowledgers if observation.by_uuid(m.server_uuid)]
     # A replica that was re-pointed to another server is no evidence against a promotion, unless so many replicas are

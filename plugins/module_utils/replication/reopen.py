@@ -114,7 +114,7 @@ class _ReopenPlanner(Planner):
         """Write the record, waiting only for the required number of replicas that have the least to catch up."""
         decision = super()._write_record(uuids, k, what, also)
         if isinstance(decision, steps.WriteTerm):
-            needed = max(k, self.primary.semi_sync.wait_count)
+            needed = max(k, self._wait_count)
             backlog = {s.name: len(self.primary.executed - s.received) for s in self._active(uuids)}
             holders = sorted(backlog, key=lambda name: (backlog[name], name))[:needed]
             return dataclasses.replace(decision, holders=tuple(sorted(holders)))

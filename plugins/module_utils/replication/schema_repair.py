@@ -22,7 +22,7 @@ from ..topology.schema_damage_queries import read_dump_transaction
 from . import logged_terms, repoint, schema_repair_plan
 from .effects import ExecutionOptions, StepExecutor
 from .schema_repair_plan import LoggedTerms, RepairSchema, ResumeApplier
-from .situation import DesiredState, Situation, account_of
+from .situation import DesiredState, Situation, account_of, apply_standby
 
 _VERIFY = f"""UPDATE {schema.SCHEMA}.rejoin SET state = '{VERIFIED}', detail = 'a semi-sync replica at the repair'
     WHERE server_uuid IN %s AND state NOT IN {VERIFIED, WITHDRAWN, GIVEN_UP}"""
@@ -60,7 +60,7 @@ class SchemaRepair:
         logged = self._logged[primary.name]
         if not is_evident and primary.term and logged.damaged_at <= primary.term.written_at:
             return None
-        decision = schema_repair_plan.decide(situation, self._desired, primary, logged)
+        decision = schema_repair_plan.decide(situation, apply_standby(self._desired, primary.name), primary, logged)
         if isinstance(decision, Refusal):
             raise decision.as_error()
         return decision

@@ -118,6 +118,14 @@ def disable_source(session: Session, *, applier_may_wait: bool = False, within: 
     session.execute(f"SET GLOBAL {name} = OFF", within=within)
 
 
+def end_waiting_commits(session: Session, *, within: float) -> None:
+    """Disconnect the clients, let their waiting commits complete, and make the server read-only. It stays offline."""
+    session.execute("SET GLOBAL offline_mode = ON", within=within)
+    name = variable(session, "rpl_semi_sync_source_enabled", within=within)
+    session.execute(f"SET GLOBAL {name} = OFF", within=within)
+    session.execute("SET GLOBAL super_read_only = ON", within=within)
+
+
 # --- the replica side ------------------------------------------------------------------------------------------------
 def set_acknowledge(session: Session, on: bool, *, within: float) -> None:
     """Enable or disable replica-side semi-sync. It takes effect when the receiver next connects."""

@@ -10,6 +10,7 @@ from ..gtid import EMPTY, GtidSet
 from ..server.accounts import replication_user
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..server.unfit_tables import UnfitTables
+from ..topology import standby
 from ..topology.diagnose import primary_of_record
 from ..topology.schema_damage import Traces
 from ..topology.withdrawal import Withdrawal
@@ -30,6 +31,7 @@ class DesiredState:
     * ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
     * ``lists_witnesses``: ``members`` includes all witnesses. Otherwise those of the membership record stay.
     * ``sidecar_port``: the port of the sidecar witnesses; 0 for that in the membership record.
+    * ``both_cities``: the standby city acknowledges too, as it does during a planned move.
     """
 
     members: tuple[Member, ...]
@@ -48,6 +50,7 @@ class DesiredState:
     given_up: GtidSet = EMPTY
     rebuild: frozenset[str] = frozenset()
     accepted_by: str = ""
+    both_cities: bool = False
 
     @classmethod
     def of(cls, members: tuple[Member, ...], options: Mapping[str, Any], **fields: Any) -> DesiredState:
@@ -174,6 +177,13 @@ def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primar
     chosen = min(full, key=lambda n: (n != desired.primary, n not in promotable, -priority[n], order.index(n)))
     why = "all servers are empty" if not states[chosen].executed else "it has every transaction of the others"
     return Primary(chosen, states[chosen].server_uuid, why)
+
+
+def apply_standby(desired: DesiredState, primary: str) -> DesiredState:
+    """Adjust the desired state so that the standby city consists of read replicas."""
+    if desired.both_cities:
+        return desired
+    return dataclasses.replace(desired, members=standby.with_roles(desired.members, primary))
 
 
 def apply_out_of_service(desired: DesiredState, situation: Situation) -> DesiredState:

@@ -122,7 +122,44 @@ class TakeOver:
 
     @property
     def sentence(self) -> str:
-        return f"make {self.name} the primary of term {self.row.term}, unproven, and register the empty servers"
+        rest = ", and register the empty servers" if self.row.n else ""
+        return f"make {self.name} the primary of term {self.row.term}, unproven{rest}"
+
+
+@dataclasses.dataclass(frozen=True)
+class EndWaitingCommits:
+    """Make a blocked server read-only. Its waiting commits complete only after their clients were disconnected."""
+
+    name: str
+    server_uuid: str
+
+    @property
+    def sentence(self) -> str:
+        return f"disconnect the clients of {self.name}, disable semi-sync there, and make it read-only"
+
+
+@dataclasses.dataclass(frozen=True)
+class StopReceiver:
+    name: str
+    server_uuid: str
+
+    @property
+    def sentence(self) -> str:
+        return f"stop the receiver of {self.name}"
+
+
+@dataclasses.dataclass(frozen=True)
+class CatchUp:
+    """Apply these transactions without any delay: from the server's own logs, or from ``donor``."""
+
+    name: str
+    server_uuid: str
+    gtids: GtidSet
+    donor: str = ""
+
+    @property
+    def sentence(self) -> str:
+        return f"apply {len(self.gtids)} transactions on {self.name}, from {self.donor or 'its own logs'}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -351,6 +388,9 @@ Step = Union[
     Readmit,
     Clone,
     TakeOver,
+    EndWaitingCommits,
+    StopReceiver,
+    CatchUp,
     Repoint,
     ResetWitness,
     SetDelay,

@@ -136,6 +136,7 @@ _OPTIONAL_MEMBER_FIELDS = (
     "witness",
     "sidecar_port",
     "sidecar_uuid",
+    "standby",
 )
 """Stored only when set. Earlier releases ignore keys that they do not know."""
 _SEMI_SYNC = "semi_sync"

@@ -46,6 +46,9 @@ class Member:
 
     ``witness``: it is a witness on its own host, not a database server. ``sidecar_port``, ``sidecar_uuid``: those of
     the witness beside this database server, which may acknowledge in its place.
+
+    ``standby``: it is in the city that the inventory names as the standby. That stays so when the cities exchange
+    roles: see ``topology/standby.py``.
     """
 
     name: str
@@ -64,6 +67,7 @@ class Member:
     witness: bool = False
     sidecar_port: int = 0
     sidecar_uuid: str = ""
+    standby: bool = False
 
     @property
     def role(self) -> str:
@@ -168,6 +172,7 @@ class TermRow:
     ``no_tx_base``: the primary's count of unacknowledged commits when semi-sync was enabled, which was proven harmless.
     ``proof``: whether the promotion that started this term was ``proven`` or ``unproven``. ``inherited``: the primary's
     GTID set at its promotion; set only in the first record of a term (``topology/lineage.py``).
+    k is 0 while a last server runs without semi-sync (``replication/forced.py``).
     """
 
     revision: int
@@ -215,6 +220,12 @@ class TermRow:
         """Return the members that are configured not to acknowledge, and do not."""
         replicas = (m for m in self.members if m.server_uuid != self.primary_uuid)
         return tuple(m for m in replicas if m.read_replica and not m.acknowledges)
+
+    @property
+    def standbys(self) -> tuple[Member, ...]:
+        """Return the members that have the standby role in this term: those on the other side from the primary."""
+        primary = self.entry(self.primary_uuid)
+        return tuple(m for m in self.members if primary and m.standby != primary.standby)
 
     @property
     def out_of_service(self) -> Mapping[str, str]:

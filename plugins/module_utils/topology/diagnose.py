@@ -378,6 +378,8 @@ def _writable_primary_verdict(
     semi = primary.semi_sync
     if term is None:
         return ASYNCHRONOUS, ["no membership record: no semi-sync replica is registered"]
+    if not term.k:
+        return ASYNCHRONOUS, [durability.RPO_SUSPENDED]
     if not (semi.source_enabled and semi.source_active):
         return ASYNCHRONOUS, [f"{primary.name} does not wait for acknowledgements: semi-sync is off"]
     gaps = unreplicated.describe(unreplicated.by_member(observation))

@@ -33,6 +33,8 @@ LEVELS = ("host", "zone", "city")
 MAX_GROUP_SIZE = 9
 """The most members that Group Replication allows."""
 
+RPO_SUSPENDED = "RPO 0 is suspended: the primary commits alone until a replica has caught up"
+
 
 def majority(size: int) -> int:
     """Return the smallest number that is more than half of ``size``."""
@@ -210,7 +212,7 @@ def missing_reserve(n: int, k: int, connected: int) -> str:
 
     :param connected: the semi-sync replicas that are connected to the primary.
     """
-    if min(n, connected) != k:
+    if not k or min(n, connected) != k:
         return ""
     return f"no reserve: k={k} with {k} acknowledging, so the loss of one more semi-sync replica blocks writes"
 
@@ -218,6 +220,9 @@ def missing_reserve(n: int, k: int, connected: int) -> str:
 def availability_risks(term: TermRow) -> Iterator[str]:
     """Yield the availability risks of a membership record. ``assess_durability`` covers the risk of data loss."""
     n, k = term.n, term.k
+    if not k:
+        yield RPO_SUSPENDED
+        return
     if n == k:
         yield f"losing one more semi-sync replica blocks writes: {k} of {n} must acknowledge"
     if n and not term.acknowledging_servers:

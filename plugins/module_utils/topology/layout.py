@@ -12,7 +12,7 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server.state import Member, database_servers
-from . import durability, places
+from . import durability, places, standby
 from .places import CITY, HOST, RoundTrips
 
 CONTINUE, FAILOVER, OPERATOR, BLOCKED = "continue", "failover", "operator", "blocked"
@@ -52,7 +52,7 @@ class Layout:
     ``managers``: None if their locations are unknown; one is then assumed to survive. ``lower_k``: the manager may
     lower k. ``stay_in_city``: it promotes no server outside the old primary's city. It elects the members of
     ``preferred_zone`` first, and those in ``never`` not at all. ``group``: an InnoDB Cluster, to which neither k nor
-    the manager applies.
+    the manager applies. ``after_move``: the members in the roles that they have once the standby city is active.
     """
 
     members: tuple[Member, ...]
@@ -64,6 +64,11 @@ class Layout:
     never: tuple[str, ...] = ()
     group: bool = False
     round_trips: RoundTrips = dataclasses.field(default_factory=RoundTrips)
+    after_move: tuple[Member, ...] = ()
+
+    @property
+    def moved(self) -> Layout:
+        return dataclasses.replace(self, members=self.after_move, after_move=self.members)
 
     @property
     def voters(self) -> tuple[Member, ...]:
@@ -134,7 +139,8 @@ def build_layout(options: Mapping[str, Any]) -> Layout:
     given = options["managers"]
     managers = None if given is None else tuple(Manager(**entry) for entry in given)
     layout = Layout(
-        members=members,
+        members=standby.with_roles(members),
+        after_move=next((standby.with_roles(members, m.name) for m in members if m.standby), ()),
         k=options["acknowledgements"],
         managers=managers,
         lower_k=options["lower_k"] == "to_remaining",
@@ -144,7 +150,7 @@ def build_layout(options: Mapping[str, Any]) -> Layout:
         group=options["innodb_cluster"],
         round_trips=places.parse_round_trips(options["round_trips"], (*members, *(managers or ()))),
     )
-    for message, next_step in _problems(layout):
+    for message, next_step in (*_problems(layout), *(_problems(layout.moved) if layout.after_move else ())):
         raise HaError("layout_invalid", f"cannot plan this layout: {message}", next_step=next_step)
     return layout
 

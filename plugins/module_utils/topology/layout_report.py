@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Any, Iterable, Iterator, Optional, Sequence
 
 from ..server.dialect import MAX_COPIES
-from . import durability, places
+from . import durability, places, standby
 from . import layout as planner
 from .layout import Commit, Layout, Loss
 from .layout_advice import advise
@@ -112,6 +112,14 @@ def _notes(layout: Layout) -> Iterator[str]:
             yield f"No {level} is set for {', '.join(unnamed)}. The answers hold only if that is a separate {level}."
     if layout.group:
         return
+    if layout.after_move:
+        city = standby.cities_of(m for m in layout.members if m.standby)
+        yield (
+            f"{city} is the standby city, so no commit waits for it. If the active servers are lost, the playbook"
+            " lossless.mysql_ha.promote_standby resumes writes there, without the commits that had not arrived."
+        )
+        for level in (places.HOST, places.ZONE):
+            yield f"While {city} is active, the loss of any {level}: {_verdict(planner.losses(layout.moved, level))}."
     if layout.managers is None:
         yield "The managers' locations are unknown. The answers assume that one manager survives each loss."
     if layout.k > MAX_COPIES:

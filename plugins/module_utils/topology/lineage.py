@@ -21,6 +21,17 @@ TERMS_PER_TIMELINE = 1_000_000
 """A cluster restore starts a new range of terms and revisions, above those of every earlier timeline."""
 
 
+FORCED_STEP = 1000
+"""A forced promotion skips a multiple of this in terms and revisions. The servers that it left behind may still fail
+over among themselves, and their records must stay the older ones.
+"""
+
+
+def was_forced_since(term: int, later: int) -> bool:
+    """Return whether a forced promotion or a restore lies between these terms."""
+    return later - term >= FORCED_STEP // 2
+
+
 def first_term_of_timeline(term: int) -> int:
     """Return the lower bound of the range that contains this term: 0 if the cluster was never restored."""
     return term - term % TERMS_PER_TIMELINE

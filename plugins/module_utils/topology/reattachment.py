@@ -21,7 +21,7 @@ def doubt(server_uuid: str, term: TermRow, primary: ServerState, states: Iterabl
     :param locked: the caller holds the cluster lock on all of them, so no promotion is in progress there.
     """
     others = {m.server_uuid: m.name for m in term.acknowledgers if m.server_uuid != server_uuid}
-    if len(others) == term.n or len(others) < durability.promotion_known_to(term.n, term.k):
+    if not term.k or len(others) == term.n or len(others) < durability.promotion_known_to(term.n, term.k):
         return ""  # it is not registered, or no new primary could commit without it
     reachable = {state.server_uuid: state for state in states if state.server_uuid in others}
     if sum(_acknowledges(state, primary) for state in reachable.values()) >= durability.guaranteed_copies(term.k):

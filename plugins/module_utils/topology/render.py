@@ -8,6 +8,7 @@ import re
 from typing import Any, Mapping, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
+from . import standby
 from .diagnose import Diagnosis, ServerVerdict
 from .durability import DurabilityStatement, format_term, missing_reserve
 
@@ -22,6 +23,7 @@ def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
         "primary": diagnosis.primary,
         "primary_uuid": diagnosis.primary_uuid,
         "term": _term(diagnosis),
+        "standby": _standby(observation),
         "durability": durability_as_result(diagnosis.durability),
         "servers": {name: _server(observation.answers[name], verdict) for name, verdict in diagnosis.servers.items()},
         "errant": {name: str(gtids) for name, gtids in diagnosis.errant.items()},
@@ -46,6 +48,14 @@ def health(result: Mapping[str, Any]) -> dict[str, bool]:
         "redundant": redundant,
         "healthy": redundant and not any(result[each] for each in (*findings, "host_warnings")),
     }
+
+
+def _standby(observation: Observation) -> Optional[dict[str, Any]]:
+    def newest(state: ServerState) -> float:
+        received = state.receiver.last_queued_committed_at if state.receiver else 0.0
+        return max([received, *(beat.written_at for beat in state.heartbeats)])
+
+    return standby.as_status(observation.term, {s.server_uuid: newest(s) for s in observation.states.values()})
 
 
 def _term(diagnosis: Diagnosis) -> Optional[dict[str, Any]]:
@@ -129,6 +139,8 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
     primary = observation.states.get(diagnosis.primary or "")
     if term and primary and (warning := missing_reserve(term.n, term.k, primary.semi_sync.clients)):
         lines.append(f"  {warning}")
+    if city := _standby(observation):
+        lines.append("  " + (standby.problem(city) or f"standby city {city['city']}: RPO {city['rpo_s']:.1f} s"))
     lines += [f"  ! {reason}" for reason in diagnosis.reasons]
     return lines
 

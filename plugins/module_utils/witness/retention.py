@@ -86,7 +86,8 @@ class Retention(threading.Thread):
         if len(view.files) < 2:
             witness.waits_for = ()
             return
-        replicas = schema.term_from_row(row).acknowledging_servers
+        term = schema.term_from_row(row)
+        replicas = term.acknowledging_servers
         elsewhere, oldest, lagging = view.received & committed, view.through(0), []
         for member in replicas:
             executed = GtidSet()
@@ -96,7 +97,8 @@ class Retention(threading.Thread):
             lagging += [] if oldest <= executed else [member.name]
         witness.waits_for = tuple(lagging)
         # Without a replica no failover is possible, and the files are the only copy beside the primary's.
-        self._delete(elsewhere, keep=0 if replicas else witness.config.max_size // 4)
+        # A standby city that lags may need them for a forced promotion.
+        self._delete(elsewhere, keep=0 if replicas and not term.standbys else witness.config.max_size // 4)
 
     def _delete(self, elsewhere: GtidSet, keep: int = 0) -> None:
         tail = self._witness.tail

@@ -8,9 +8,11 @@
 
 - name: Service | Refuse a version without seamless reloads
   ansible.builtin.assert:
-    that: __haproxy_version is version('1.8', '>=')
-    fail_msg: "{{ haproxy_program }} is HAProxy {{ __haproxy_version }}. Install 1.8 or later."
+    that: __haproxy_version is version(__haproxy_oldest, '>=')
+    fail_msg: "{{ haproxy_program }} is HAProxy {{ __haproxy_version }}. Install {{ __haproxy_oldest }} or later."
     quiet: true
+  vars:
+    __haproxy_oldest: "{{ '2.4' if __haproxy_plan.servers | map(attribute='standby') is any else '1.8' }}"
 
 - name: Service | Validate and install the configuration
   ansible.builtin.template:

@@ -45,6 +45,8 @@ __haproxy_servers: >-
         'port': member.replication_port | default(lookup('lossless.mysql_ha.value', 'mysql_ha_port', host=owner)),
         'write_port': lookup('lossless.mysql_ha.value', 'mysql_ha_write_port', host=owner),
         'health_port': lookup('lossless.mysql_ha.value', 'mysql_ha_health_port', host=owner),
+        'standby': member.standby | default(false),
+        'city': member.city | default(''),
         'delayed': member.replication_delay | default(lookup('lossless.mysql_ha.value', 'mysql_ha_replication_delay', host=owner)) > 0}) -%}
   {%- endfor -%}
   {{ found }}

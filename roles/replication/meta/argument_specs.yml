@@ -63,6 +63,10 @@ argument_specs:
               - The replication delay, in seconds. A delayed replica is not a semi-sync replica.
             type: int
             default: 0
+          standby:
+            description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
+            type: bool
+            default: false
           never_promote:
             description:
               - Whether the server is excluded from elections and switchovers.
@@ -239,6 +243,10 @@ argument_specs:
               - The replication delay, in seconds. A delayed replica is not a semi-sync replica.
             type: int
             default: 0
+          standby:
+            description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
+            type: bool
+            default: false
           never_promote:
             description:
               - Whether the server is excluded from elections and switchovers.

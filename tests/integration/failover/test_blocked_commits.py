@@ -82,3 +82,18 @@ def test_failover_is_not_delayed_by_a_partially_received_transaction(lossless: A
     new.sql("INSERT INTO app.load_ VALUES (1, 'after')")
     eventually(lambda: other.value("(SELECT COUNT(*) FROM app.load_)") == new.value("(SELECT COUNT(*) FROM app.load_)"))
     assert new.value("(SELECT COUNT(*) FROM app.load_)") == 1
+
+
+@pytest.mark.long
+def test_last_server_drops_a_partially_received_transaction(lossless: Any) -> None:
+    cluster, failover = lossless(2)
+    s1, s2 = cluster.servers
+    s1.sql("CREATE DATABASE app", "CREATE TABLE app.load_ (id INT PRIMARY KEY, v LONGBLOB)")
+    s2.catches_up(s1)
+    block_commits(s1, *LOAD)
+    eventually(lambda: s2.value(QUEUEING), 120)
+    s1.kill()
+    done = failover(mode="last_server", primary="s2", decided_by="Ada")
+    assert done.get("k") == 0, done
+    s2.sql("INSERT INTO app.load_ VALUES (1, 'after')")
+    assert s2.value("(SELECT COUNT(*) FROM app.load_)") == 1

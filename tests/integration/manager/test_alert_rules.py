@@ -22,6 +22,7 @@ CASES = {
     "ClusterPausedForLong": ("cluster_paused", "0+0", "1+0", 1440),
     "MemberOutForLong": ("member_out_of_service", "0+0", "1+0", 1440),
     "FailoverWouldBeSlow": ("cluster_failover_lag_seconds", "2+0", "3+0", 1),
+    "StandbyBehind": ("cluster_standby_rpo_seconds", "30+0", "31+0", 5),
     "CertificateExpiresSoon": ("certificate_expiry_time_seconds", f"{22 * DAY}+0", f"{20 * DAY}+0", 5),
     "CertificateExpiresNow": ("certificate_expiry_time_seconds", f"{3 * DAY}+0", f"{DAY}+0", 5),
     "DiskSpaceLow": ("member_disk_free_ratio", "0.11+0", "0.09+0", 5),

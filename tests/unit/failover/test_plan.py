@@ -362,6 +362,7 @@ def test_every_refusal_code_is_tested() -> None:
 
 # These arise after the start. Each has a test below that names it.
 LATER_CODES = {
+    "term_superseded",
     "replication_not_cut",
     "primary_alive_elsewhere",
     "too_few_frozen",

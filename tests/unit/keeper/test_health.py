@@ -170,3 +170,12 @@ def test_more_slow_clients_than_threads_do_not_fail_a_check(port):
 def test_an_oversized_request_is_refused_and_the_next_is_served(port, request_bytes):
     assert first_line(port, request_bytes).split()[1] == b"413"
     assert health_service.probe("127.0.0.1", port, 5.0) == ""
+
+
+@pytest.mark.parametrize(
+    ("values", "target"), [(PRIMARY, "/primary?"), (PRIMARY, "/term?"), (of_replica(), "/replica?lag=5s&")]
+)
+def test_a_proxy_that_knows_a_forced_term_gets_409(values, target):
+    codes = [ask(values, f"{target}terms={terms}").status for terms in (",,", "-,2,9,", "2,,1002,")]
+    assert codes == [200, 200, 409]
+    assert ask(values, "/term?terms=1002").body == b"2"

@@ -85,6 +85,7 @@ def columns(number: int, *, primary: int = 1, size: int = 3, k: int = 1, **chang
         "applied": None,
         "commit_delay": "0",
         "stopped_applier": None,
+        "received_until": None,
     }
     unknown = set(changes) - set(values)
     assert not unknown, unknown

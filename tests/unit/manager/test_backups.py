@@ -427,6 +427,7 @@ def test_backup_metrics_match_alert_rules() -> None:
 
 def test_alert_rules_and_dashboard_use_existing_metrics() -> None:
     every = {"ledger": cluster(backups=copied(), last_recovery=recovery(), failover={"possible": True})}
+    every["ledger"]["standby"] = {"city": "Dublin", "rpo_s": 0.1}
     every["ledger"]["failover"].update(backlog_s=0.0, max_lag_s=2.0)
     every["ledger"]["members"]["db3"].update(witness=True, witness_bytes=1, witness_limit_bytes=2, unreplicated=0)
     every["ledger"]["members"]["db2"].update(certificates={"CA": NOW}, free_disk_ratio=0.5, conntrack_ratio=0.1)

@@ -95,8 +95,10 @@ def test_valid_inventory_passes_with_its_vault_or_a_stand_in(play, tmp_path):
         (f"{SECRET}mysql_ha_server_id: 1\nmysql_ha_first_primary: db9", ["IDs are equal", "must be one of db1"]),
         (f"{SECRET}mysql_ha_survive: zone", ["does not meet mysql_ha_survive"]),
         (f"{SECRET}mysql_ha_hosts: ledger", ["No host matches 'ledger'"]),
+        (f"{SECRET}mysql_ha_standby_city: Cork", ["the members' cities"]),
+        (f"{SECRET}mysql_ha_standby_city: Cork\nmysql_ha_city: cork", ["as many outside it"]),
     ],
-    ids=["server", "cluster", "layout", "no_hosts"],
+    ids=["server", "cluster", "layout", "no_hosts", "standby_elsewhere", "all_standby"],
 )
 def test_validate_refuses_what_site_would_refuse(play, variables, messages):
     status, output = play("validate", variables)

@@ -13,6 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     WITNESS,
     TermRow,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.standby import with_roles
 
 from .control_host import ControlHost
 from .database_host import DatabaseHost
@@ -58,7 +59,7 @@ class Deployment:
         world.safety.check_fenced()
 
     def _set_up_replication(self) -> None:
-        world, members, k = self.world, self.scenario.members, self.scenario.k
+        world, members, k = self.world, with_roles(self.scenario.members), self.scenario.k
         world.accounts.update(world.servers[m.name].account for m in members)
         for server in world.servers.values():
             server.started_at = world.scheduler.wall() - 100
@@ -73,7 +74,9 @@ class Deployment:
             by_sidecar = by_sidecars and member.acknowledges and not member.witness
             if by_sidecar or member.witness:
                 source = {"host": primary.name, "port": 3306, "user": server.account, "connect_retry": 1}
-                (server.sidecar or server).follow(world, {**source, "heartbeat_period": HEARTBEAT_PERIOD}, "", True, "")
+                (server.sidecar or server).follow(
+                    world, {**source, "heartbeat_period": HEARTBEAT_PERIOD}, "", member.acknowledges, ""
+                )
             if member.witness:
                 continue
             server.replica_enabled, server.sync_relay_log = (

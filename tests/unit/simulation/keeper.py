@@ -14,6 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     lost_ack_plan,
     missed_failover,
     replica,
+    term_watch,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import Restart
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import acknowledgers
@@ -54,6 +55,7 @@ class Keeper:
         self._wake_up = lost_ack_plan.WakeUp()
         self._sightings = foreign_ack_plan.Sightings()
         self._applied: Heartbeat | None = None
+        self._peer_term, self._watched_at = 0, 0.0
         self._missed_term, self._writable_in_boot = 0, -1
         self._sent_at = self._polled_at = self._looked_at = self._applied_at = 0.0
 
@@ -72,6 +74,7 @@ class Keeper:
             self._tenure = None
             return
         self._observe()
+        self._watch_terms()
         self._write_heartbeat()
         if server.status == RUNNING and lease.should_poll_replicas(self._facts(), TIMING):
             self._poll_replicas(server.data.term)
@@ -89,7 +92,16 @@ class Keeper:
 
     def _facts(self) -> lease.Facts:
         gone = "connection refused" if self._server.status == DOWN else ""
-        return lease.Facts(self._world.scheduler.now, self._seen, self._beat, gone, confirmation=self._confirmation)
+        return lease.Facts(
+            self._world.scheduler.now, self._seen, self._beat, gone, False, self._confirmation, self._peer_term
+        )
+
+    def _watch_terms(self) -> None:
+        own, now = self._server.data.term, self._world.scheduler.now
+        if own and now - self._watched_at >= term_watch.POLL_EVERY:
+            rows = [peer.data.term for peer in self._peers(own) if peer.data.term and not peer.is_witness]
+            terms = [row.term for row in rows if row.primary_uuid != self._server.uuid]
+            self._watched_at, self._peer_term = now, max([self._peer_term, *terms])
 
     def _observe(self) -> None:
         server, term = self._server, self._server.data.term

@@ -7,8 +7,10 @@ import dataclasses
 from collections.abc import Callable
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import force, move_city
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.target import Target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import run_operation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import run as rejoin
@@ -59,6 +61,9 @@ class Operator:
     def _servers(self) -> tuple[Member, ...]:
         """Return the members that modules are given. They find the witnesses in the membership record."""
         return tuple(m for m in self.members if not m.witness)
+
+    def use_control_host(self, name: str) -> None:
+        self._control = self._deployment.controls[name]
 
     def kill(self) -> None:
         if self.busy:
@@ -163,6 +168,24 @@ class Operator:
             fail_over(self._servers, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
 
         self._start_repeatable(what, run)
+
+    def _target(self, host: str) -> Target:
+        return Target(CLUSTER, self._servers, LOGIN, REPLICATION, self._deployment.controls[host].journals)
+
+    def move_to(self, city: str) -> None:
+        target = self._target(self._control.name)
+        self._start(
+            f"move to {city}", lambda: move_city.move_to(city, Request(move_city.MODE), target, check_only=False)
+        )
+
+    def force(self, city: str, survivor: str = "", by: str = "the operator") -> None:
+        """Promote the standby city, or a last server, from that city's control host."""
+        request = Request(force.LAST_SERVER if survivor else force.STANDBY, survivor, decided_by=by)
+        host = f"control-{city}"
+        target = self._target(host)
+        self._start(
+            f"force {survivor or city}", lambda: force.promote(city, request, target, k=self.k, check_only=False), host
+        )
 
     def operate(self, operation: str, name: str) -> None:
         request = member_operations.Request(operation, name)

@@ -27,7 +27,10 @@ class Violation(AssertionError):
 
 
 class Safety:
-    """``ledger``: every transaction for which an application received OK. ``archived``: with the server's name."""
+    """``ledger``: every transaction for which an application received OK. ``archived``: with the server's name.
+
+    ``lost``: what a forced promotion has taken out of the ledger, and what the servers that it left behind acknowledge.
+    """
 
     def __init__(self, scheduler: Scheduler, network: Network, servers: Mapping[str, Server]) -> None:
         self._scheduler = scheduler
@@ -35,6 +38,8 @@ class Safety:
         self._servers = servers
         self.ledger: list[Transaction] = []
         self.archived: set[tuple[str, Transaction]] = set()
+        self.lost: list[Transaction] = []
+        self.loss_is_accepted, self._forced_term = False, 0
         self._acknowledging: tuple[str, int] = ("", 0)
         self._demoted_since: dict[str, float] = {}
 
@@ -63,6 +68,10 @@ class Safety:
 
     def acknowledge(self, server: Server, transaction: Transaction) -> None:
         """Guarantees 1 and 2: a server that returns OK has everything for which any server returned OK before."""
+        if self._is_left_behind(server):
+            transaction.acknowledged = True
+            self.lost.append(transaction)
+            return
         if self._acknowledging != (server.name, server.boots):
             self._require_ledger(server, f"returns OK for {transaction}")
             self._acknowledging = (server.name, server.boots)
@@ -80,6 +89,9 @@ class Safety:
         transaction.acknowledged = True
         self.ledger.append(transaction)
 
+    def _is_left_behind(self, server: Server) -> bool:
+        return server.data.term is not None and server.data.term.term < self._forced_term
+
     def _require_ledger(self, server: Server, does: str) -> None:
         present = set(server.data.log)
         lost = [str(each) for each in self.ledger if each not in present]
@@ -88,7 +100,13 @@ class Safety:
 
     def check_record(self, server: Server, row: TermRow) -> None:
         """Guarantees 1 and 6: a promotion is proven, and the proof is true. An accepted risk loses nothing here."""
-        if server.data.term and row.term > server.data.term.term:
+        if row.reason.startswith("forced by") and row.inherited:
+            if row.proof != "unproven":
+                raise Violation("proven", f"{server.name} is forced, and begins term {row.term} as {row.proof}")
+            present, self._forced_term = set(server.data.log), row.term
+            self.lost += [each for each in self.ledger if each not in present]
+            self.ledger = [each for each in self.ledger if each in present]
+        elif server.data.term and row.term > server.data.term.term and not self._is_left_behind(server):
             if row.proof != "proven" and "accepted by the operator" not in row.reason:
                 raise Violation("unproven", f"{server.name} begins term {row.term} as {row.proof}")
             self._require_ledger(server, f"begins term {row.term}")
@@ -97,7 +115,8 @@ class Safety:
         """Guarantee 4: what the primary lacks is discarded only if it is unacknowledged and archived."""
         kept = set(self.primary.data.log) if self.primary is not server else set()
         for each in transactions:
-            if each not in kept and (each.acknowledged or (server.name, each) not in self.archived):
+            protected = each.acknowledged and not (self.loss_is_accepted and each in self.lost)
+            if each not in kept and (protected or (server.name, each) not in self.archived):
                 what = "acknowledged" if each.acknowledged else "unarchived"
                 raise Violation("discarded", f"{how} removes the {what} {each} from {server.name}")
 

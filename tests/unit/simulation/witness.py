@@ -60,7 +60,7 @@ class Witness(Server):
         source = world.source_of(self.channel) if self.channel and self.channel.receiver == ON else None
         if self.beside is not None:
             holders = [self.beside]
-        elif source is not None and source.data.term:
+        elif source is not None and source.data.term and not source.data.term.standbys:
             holders = [source, *(world.servers[m.name] for m in source.data.term.acknowledgers if not m.witness)]
         else:
             return

@@ -136,6 +136,12 @@ def _clusters(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
         ("mysql_ha_cluster_heartbeat_age_seconds", "Age of the newest heartbeat row seen.", "heartbeat_age_s"),
     ):
         yield name, "gauge", about, [(_cluster_labels(row), _number(row.cluster.get(key))) for row in rows]
+    yield (
+        "mysql_ha_cluster_standby_rpo_seconds",
+        "gauge",
+        "Seconds of commits that the standby city has not received.",
+        [(_cluster_labels(row), _number(mapping(row.cluster.get("standby")).get("rpo_s"))) for row in rows],
+    )
     for name, about, key in (
         ("mysql_ha_cluster_paused", "1 while automatic failover is paused.", "paused"),
         ("mysql_ha_cluster_maintenance", "1 during a maintenance window.", "maintenance"),

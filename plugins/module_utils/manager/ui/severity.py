@@ -11,7 +11,7 @@ import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...coerce import mapping, real, utc
-from ...topology import schema_damage
+from ...topology import schema_damage, standby
 from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
@@ -179,7 +179,28 @@ def assess(name: str, cluster: Fields, now: float) -> Assessment:
         _commands(name, cluster, open_recovery),
         _IMPACT.get(writes(cluster), ""),
     )
+    found = _with_last_server(_with_standby(found, mapping(cluster.get("standby"))), cluster)
     return _with_data_loss(_with_schema_damage(found, cluster), withdrawn_proofs(cluster))
+
+
+def _with_standby(found: Assessment, city: Fields) -> Assessment:
+    if not city or not (problem := standby.problem(city)):
+        return found
+    level = NOTICE if found.level in (WELL, QUIET) else found.level
+    why = [*found.why, f"{problem[0].upper()}{problem[1:]}."]
+    if level == PERSON and city.get("rpo_s") is None:
+        why.append("If the active city is lost, see the playbook lossless.mysql_ha.promote_standby (docs/standby.md).")
+    return dataclasses.replace(found, level=level, why=tuple(why))
+
+
+def _with_last_server(found: Assessment, cluster: Fields) -> Assessment:
+    if cluster.get("k") != 0 or writes(cluster) != readiness.UNSAFE:
+        return found
+    return dataclasses.replace(
+        found,
+        state="RPO 0 is suspended",
+        next_step="Bring back or add a replica in the primary's city. Semi-sync resumes once it has caught up.",
+    )
 
 
 def _with_schema_damage(found: Assessment, cluster: Fields) -> Assessment:
@@ -234,7 +255,9 @@ def figures(cluster: Fields) -> tuple[tuple[str, Any], ...]:
     """Return the key figures shown next to the cluster's name."""
     if "group" in cluster:
         return (("failures tolerated", mapping(cluster["group"]).get("tolerates")), *lag_status.figures(cluster))
-    return (*((key, cluster.get(key)) for key in ("term", "n", "k")), *lag_status.figures(cluster))
+    city = mapping(cluster.get("standby"))
+    rpo = [(f"RPO in {city.get('city')}", f"{city['rpo_s']:.1f} s")] if real(city.get("rpo_s")) is not None else []
+    return (*((key, cluster.get(key)) for key in ("term", "n", "k")), *lag_status.figures(cluster), *rpo)
 
 
 def writes(cluster: Fields) -> str:
@@ -259,8 +282,8 @@ def _level(
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
     impacted = bool(_IMPACT.get(writes(cluster)))
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
-    if impacted and wake_at is not None and now >= wake_at:
-        return PERSON  # automatic recovery has not restored writes in time
+    if impacted and (cluster.get("k") == 0 or (wake_at is not None and now >= wake_at)):
+        return PERSON  # there is no automatic recovery, or it has not restored writes in time
     if is_acting(cluster):
         return ACTING
     if verdict in _LOST and open_recovery.get("outcome") in ("refused", "failed"):

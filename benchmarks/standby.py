@@ -1,0 +1,121 @@
+"""A standby city 80 ms away: its cost in commit latency, its RPO, a planned move, and a forced promotion.
+
+All servers share this machine's cores and disk, which those of a real standby do not. So the latency is measured twice:
+while the standby applies, and while it only receives, without syncing. The primary does the same work in both cases.
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import itertools
+import shutil
+import statistics
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
+
+from benchmarks.clients import CREATE, TABLE, Clients
+from benchmarks.figures import Series
+from benchmarks.interleave import alternating
+from benchmarks.result import Result
+from drills.standby.region import Region
+from drills.standby.stage import Stage, commits_since, eventually, longest_pause
+from harness.cluster import Cluster
+from harness.machine import Watch
+from harness.paths import WORK
+
+NAME = "standby"
+_SECONDS, _FULL_LOAD = 3.0, 16
+_MODES = {
+    "absent": "STOP REPLICA",
+    "receiving": "STOP REPLICA SQL_THREAD; SET GLOBAL sync_relay_log = 10000",
+    "applying": "SET GLOBAL sync_relay_log = 1; START REPLICA",
+}
+_RECEIVED = (
+    "SELECT UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) AS seconds"
+    " FROM performance_schema.replication_connection_status"
+)
+Figure = tuple[str, Series, float | None]
+
+
+def _clients(region: Region, count: int) -> Clients:
+    network = region.hosts.pid(region.home.application_host)
+    return Clients(*region.sites.endpoint(region.home), region.stage.cluster.access.writer, count, network)
+
+
+def _set_mode(region: Region, mode: str) -> None:
+    for name in region.far.members:
+        region.hosts.sql(name, _MODES[mode])
+
+
+def _latency(region: Region, runs: int) -> Iterator[Figure]:
+    found: dict[str, list[float]] = {mode: [] for mode in _MODES}
+    with _clients(region, 1) as clients:
+        for _number, mode in alternating(list(_MODES), 3 * runs):
+            try:
+                _set_mode(region, mode)
+                found[mode].append(statistics.median(clients.insert(_SECONDS).latencies) * 1000)
+            finally:
+                _set_mode(region, "applying")
+            region.stage.servers.catch_up()
+    yield "commit_without", Series("ms", tuple(found["absent"])), None
+    for mode in ("receiving", "applying"):
+        ratios = (one / other for one, other in zip(found[mode], found["absent"], strict=True))
+        yield f"commit_{mode}", Series("ratio", tuple(ratios)), 1.05
+
+
+def _rpo(region: Region, runs: int) -> Iterator[Figure]:
+    """Half load is the fewest clients that reach half the throughput of sixteen. All hosts have one clock."""
+
+    def rate(count: int) -> float:
+        with _clients(region, count) as clients:
+            done = clients.insert(_SECONDS)
+        region.stage.servers.catch_up()
+        return done.commits / done.seconds
+
+    full, samples = rate(_FULL_LOAD), []
+    count = next((each for each in range(1, _FULL_LOAD) if rate(each) >= full / 2), _FULL_LOAD)
+    with ExitStack() as stack, _clients(region, count) as clients, concurrent.futures.ThreadPoolExecutor() as pool:
+        sessions = [stack.enter_context(region.stage.cluster.session(name)) for name in region.far.members]
+        load = pool.submit(clients.insert, 10.0 * runs)
+        while concurrent.futures.wait([load], 0.5).not_done:
+            samples.append(min(float(each.one(_RECEIVED, within=10)["seconds"]) for each in sessions))
+    yield "rpo", Series("s", tuple(samples)), 1.0
+    yield "rpo_load", Series("ratio", (load.result().commits / load.result().seconds / full,)), None
+
+
+def _moves(region: Region, runs: int) -> Iterator[Figure]:
+    writers = {site: region.writer(site) for site in (region.far, region.home)}
+    sites = itertools.islice(itertools.cycle(writers), 2 * runs)
+    yield "move", Series("s", tuple(longest_pause(writers[site], region.move(site).began) for site in sites)), 3.0
+
+
+def _promotion(region: Region, _runs: int) -> Iterator[Figure]:
+    writer = region.writer(region.far)
+    region.hosts.inject(region.home.members[0], "city_lost")
+    began = time.time()
+    try:
+        region.stage.playbooks.run(*region.promotion())
+        seconds = commits_since(writer, began)[0]["ended_wall"] - began
+    finally:
+        region.hosts.heal()
+    eventually("returned", region.has_restarted)
+    region.give_up(region.report_loss())
+    yield "promotion", Series("s", (seconds,)), 30.0
+
+
+def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
+    shutil.rmtree(WORK / NAME, ignore_errors=True)
+    cluster.repair()
+    access, version = cluster.access, cluster.primary().version
+    with closing(Session.connect("the primary", *access.write_endpoint, access.writer, within=5.0)) as session:
+        for statement in (*CREATE, f"TRUNCATE TABLE {TABLE}"):
+            session.execute(statement, within=30.0)
+    for measure in (_latency, _rpo, _moves, _promotion):
+        with ExitStack() as stack, Watch() as watch:
+            figures = list(measure(Region(Stage(cluster, WORK / NAME / measure.__name__.lstrip("_"), stack)), runs))
+        yield from (
+            Result(f"{NAME}_{name}", series, [watch.condition], version, target) for name, series, target in figures
+        )

@@ -1,0 +1,3 @@
+---
+- name: Promote the standby city by force
+  ansible.builtin.import_playbook: lossless.mysql_ha.promote_standby

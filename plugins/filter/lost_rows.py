@@ -1,0 +1,68 @@
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Summarize the rejoin of several servers."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+name: lost_rows
+author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
+version_added: 0.2.0
+short_description: Say where the rows are that a forced promotion has lost
+description: Internal to the playbook C(rejoin_city).
+options:
+  _input: {description: The results of M(lossless.mysql_ha.mysql_rejoin) by host., type: dict, required: true}
+"""
+
+EXAMPLES = r"""
+report: "{{ results | lossless.mysql_ha.lost_rows }}"
+"""
+
+RETURN = r"""
+_value: {description: C(lines) for the operator; C(complete) if all servers have rejoined., type: dict}
+"""
+
+from typing import Any, Callable, Iterator, Mapping
+
+from ..module_utils.gtid import EMPTY, GtidSet, union
+from ..module_utils.topology.lineage import rejoin_command
+
+Result = Mapping[str, Any]
+
+
+def _describe(host: str, result: Result) -> str:
+    if result.get("code") == "may_be_acknowledged":
+        return f"{host} keeps its data, and does not replicate."
+    if result.get("state") == "rejoined":
+        return f"{host} rejoins {result['primary']} (method: {result['way']})."
+    if result.get("state") == "primary":
+        return f"{host} is the primary, or cannot reach the other city. Check mysql_ha_returning_city."
+    why = result.get("msg", "mysqld is stopped")
+    return f"{host} has not rejoined, and may have further rows: {why}. Afterwards, run: {rejoin_command(host)}"
+
+
+def _locate(archives: Mapping[str, tuple[GtidSet, str]]) -> Iterator[str]:
+    """Leave out an archive whose transactions are all in larger ones."""
+    covered = EMPTY
+    for host, (gtids, directories) in sorted(archives.items(), key=lambda item: -len(item[1][0])):
+        if gtids - covered:
+            yield from (f"Lost rows: {host}:{each}/rows.jsonl" for each in directories.split(", ") if each)
+        covered |= gtids
+
+
+def lost_rows(by_host: Mapping[str, Result]) -> dict[str, Any]:
+    results = {host: each for host, each in by_host.items() if each.get("unreachable") or not each.get("skipped")}
+    waiting = {host: each["evidence"] for host, each in results.items() if each.get("code") == "may_be_acknowledged"}
+    archives = {host: (GtidSet.parse(r["surplus"]), r["archive"]) for host, r in results.items() if "surplus" in r}
+    archives.update({host: (GtidSet.parse(each["gtids"]), each["archive"]) for host, each in waiting.items()})
+    lines = [*(_describe(host, each) for host, each in results.items()), *_locate(archives)]
+    if waiting:
+        lost = union(gtids for gtids, _directories in archives.values())
+        lines.append(f"The primary lacks {len(lost)} transactions. Review their rows with the owners of the data.")
+        lines.append(f"To replace these servers' data with a clone, run again with -e mysql_ha_given_up={lost}")
+    return {"lines": lines, "complete": all(each.get("state") == "rejoined" for each in results.values())}
+
+
+class FilterModule:
+    def filters(self) -> dict[str, Callable[..., Any]]:
+        return {"lost_rows": lost_rows}

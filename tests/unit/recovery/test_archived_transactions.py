@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a forced promotion takes from an archive, and what it reports as lost."""
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.filter.lost_rows import lost_rows
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import FileCodec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import archived_transactions
+
+from .logs import Site, gtids, write
+
+A, B = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "ab")
+HISTORY = write([], A, 700)
+
+
+@pytest.mark.parametrize("codec", [FileCodec(), FileCodec(bytes(32), True)], ids=["plain", "encrypted"])
+@pytest.mark.parametrize("held", [1, 256, 699])
+def test_the_parts_are_exactly_the_missing_transactions(tmp_path, monkeypatch, codec, held):
+    monkeypatch.setattr(archived_transactions, "PART_SIZE", 20_000)
+    repository, numbers, more = Site(tmp_path, HISTORY, codec).repository, [], True
+    preview = archived_transactions.read(repository, codec.key, gtids(HISTORY[:held]), preview=True)
+    assert (preview.transactions, preview.gtid, preview.binlog) == (700 - held, f"{A}:700", b"")
+    while more:
+        part = archived_transactions.read(repository, codec.key, gtids(HISTORY[: held + len(numbers)]), preview=False)
+        scanner, more = TransactionScanner(), part.more
+        numbers += [scanner.event(each.data).gtid.number for each in scanner.read([part.binlog])]
+        assert len(part.binlog) < 21_000
+    assert numbers == list(range(held + 1, 701))
+
+
+@pytest.mark.parametrize("held", [HISTORY, write(HISTORY, A, 1), write(HISTORY[:600], B, 1)])
+def test_nothing_is_taken_unless_the_archive_continues_the_server(tmp_path, held):
+    assert not archived_transactions.read(Site(tmp_path, HISTORY).repository, None, gtids(held), preview=False).binlog
+
+
+def test_the_report_names_each_archive_that_adds_rows_and_each_server_that_is_missing():
+    def waits(lost):
+        return {"code": "may_be_acknowledged", "evidence": {"gtids": lost, "archive": "/x"}}
+
+    results = {"db1": waits(f"{A}:5-6"), "db2": waits(f"{A}:5-9"), "db3": waits(f"{B}:1"), "db4": {"skipped": True}}
+    report = lost_rows({**results, "db5": {"unreachable": True, "skipped": True, "msg": "no route"}})
+    text = "\n".join(report["lines"])
+    assert [f"{host}:/x/rows.jsonl" in text for host in results] == [False, True, True, False]
+    assert text.endswith(f"mysql_ha_given_up={A}:5-9,{B}:1")
+    assert "db5 has not rejoined, and may have further rows" in text
+    assert not report["complete"]
