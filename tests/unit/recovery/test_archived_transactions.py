@@ -6,6 +6,7 @@ from ansible_collections.lossless.mysql_ha.plugins.filter.lost_rows import lost_
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import archived_transactions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery.salvage import store
 
 from .logs import Site, gtids, write
 
@@ -13,11 +14,17 @@ A, B = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "ab")
 HISTORY = write([], A, 700)
 
 
+def archive(directory, codec):
+    repository = Site(directory, HISTORY, codec).repository
+    store.update_status(repository, codec)
+    return repository
+
+
 @pytest.mark.parametrize("codec", [FileCodec(), FileCodec(bytes(32), True)], ids=["plain", "encrypted"])
 @pytest.mark.parametrize("held", [1, 256, 699])
 def test_the_parts_are_exactly_the_missing_transactions(tmp_path, monkeypatch, codec, held):
     monkeypatch.setattr(archived_transactions, "PART_SIZE", 20_000)
-    repository, numbers, more = Site(tmp_path, HISTORY, codec).repository, [], True
+    repository, numbers, more = archive(tmp_path, codec), [], True
     preview = archived_transactions.read(repository, codec.key, gtids(HISTORY[:held]), preview=True)
     assert (preview.transactions, preview.gtid, preview.binlog) == (700 - held, f"{A}:700", b"")
     while more:
@@ -30,7 +37,7 @@ def test_the_parts_are_exactly_the_missing_transactions(tmp_path, monkeypatch, c
 
 @pytest.mark.parametrize("held", [HISTORY, write(HISTORY, A, 1), write(HISTORY[:600], B, 1)])
 def test_nothing_is_taken_unless_the_archive_continues_the_server(tmp_path, held):
-    assert not archived_transactions.read(Site(tmp_path, HISTORY).repository, None, gtids(held), preview=False).binlog
+    assert not archived_transactions.read(archive(tmp_path, FileCodec()), None, gtids(held), preview=False).binlog
 
 
 def test_the_report_names_each_archive_that_adds_rows_and_each_server_that_is_missing():
