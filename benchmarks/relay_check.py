@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config, gate
 from ansible_collections.lossless.mysql_ha.tests.unit.rejoin import relay_builder
 

@@ -15,11 +15,11 @@ from typing import Any
 
 import pymysql
 import pymysql.cursors
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import RestoredCopy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect, version_tuple
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.fault_points import VARIABLE
 
 from harness import access, backup_job
 from harness.errors import HarnessError

@@ -14,7 +14,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import LOSSLESS
 
 from drills.comeback import clients, workload

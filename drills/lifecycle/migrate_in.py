@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.fault_points import VARIABLE
 
 from drills.core.checks import Check, check
 from drills.disaster.stage import Stage, settled

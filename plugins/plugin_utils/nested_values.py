@@ -10,7 +10,7 @@ import difflib
 import re
 from typing import Any, Callable, Iterable, Iterator, Mapping, Sequence
 
-from ..module_utils.config_file import KeyPath
+from ..module_utils.services.config_file import KeyPath
 from . import values
 from .values import InvalidValue, Parser
 

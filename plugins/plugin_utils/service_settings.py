@@ -15,13 +15,13 @@ from typing import Any, Callable, Iterator, Mapping, Sequence
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 
-from ..module_utils import commands
 from ..module_utils.backup import keyring, retention
-from ..module_utils.config_file import Document, KeyPath
 from ..module_utils.consistency import config as consistency_config
 from ..module_utils.consistency.business import assertions
 from ..module_utils.errors import HaError
 from ..module_utils.manager import config as manager_config
+from ..module_utils.programs import commands
+from ..module_utils.services.config_file import Document, KeyPath
 from .nested import CALENDARS
 from .nested_values import format_place, format_value, suggest
 

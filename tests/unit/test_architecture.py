@@ -42,6 +42,9 @@ BASE = frozenset(
     }
 )
 
+SHARED = ("files/", "pages/", "programs/", "services/")
+"""Directories that group independent files by subject. Each of those files counts as a package."""
+
 _READING = frozenset({"base", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points", "service_runner"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
@@ -129,7 +132,7 @@ PURE_IMPORTS = {
     ("rejoin/evidence.py", "binlog/tail.py"): "Tail",
     ("rejoin/evidence.py", "server/schema.py"): "SCHEMA",
     ("backup/offsite/download_plan.py", "backup/repository.py"): "FULL, STREAM",
-    ("keeper/checkpoint_plan.py", "relay_log_report.py"): "RelayLogReport",
+    ("keeper/checkpoint_plan.py", "files/relay_log_report.py"): "RelayLogReport",
     ("server/receiver_checkpoint.py", "server/out_of_band_heartbeat.py"): "parse_all",
     ("rejoin/compare_plan.py", "binlog/rows_json.py"): "value_of",
     ("binlog/statement_scope.py", "binlog/events.py"): "Query",
@@ -193,7 +196,7 @@ MAY_SLEEP = {
     ("plugins/module_utils/failover/effects.py", "wait"): "a period in which the primary must send nothing",
     ("plugins/module_utils/failover/effects.py", "wait_for_clients"): "receivers to finish their handshake",
     ("plugins/module_utils/topology/primary_watch.py", "_wait_for_silence"): "the next ping of the primary",
-    ("plugins/module_utils/journal.py", "_lock"): "another run to end",
+    ("plugins/module_utils/files/journal.py", "_lock"): "another run to end",
     ("plugins/module_utils/server/stop_guard.py", "guard"): INJECTED,
     ("plugins/module_utils/rejoin/peers.py", "ask"): INJECTED,
     ("plugins/module_utils/rejoin/disk_space.py", "wait"): INJECTED,
@@ -341,6 +344,8 @@ def is_marked_pure(source: Source) -> bool:
 
 def package_of(utils_path: str) -> str:
     """Return a file's package: ``server`` for ``server/session.py``, ``base`` for ``gtid.py``."""
+    if utils_path.startswith(SHARED):
+        utils_path = utils_path.partition("/")[2]
     first, slash, _rest = utils_path.partition("/")
     if slash:
         return first

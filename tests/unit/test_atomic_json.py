@@ -6,7 +6,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import atomic_json
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import atomic_json
 
 
 @pytest.mark.parametrize(("pretty", "text"), [(False, '{"b": 1, "a": 2}'), (True, '{\n "a": 2,\n "b": 1\n}\n')])

@@ -9,13 +9,13 @@ import time
 from pathlib import Path
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.certificates import (
     authority,
     renewal,
     rollover,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.programs import openssl
 
 SETTINGS = renewal.Settings("a/b", "db1", "127.0.0.1", 1, days=397, renew_before_days=30)
 KEY = ("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256")

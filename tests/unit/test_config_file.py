@@ -7,8 +7,8 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.config_file import Document
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.config_file import Document
 from hypothesis import given
 from hypothesis import strategies as st
 

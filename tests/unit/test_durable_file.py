@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.durable_file import DurableFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import durable_file
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.durable_file import DurableFile
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.hook_environment import hook_environment
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.hook_environment import hook_environment
 
 
 def test_variables_are_prefixed_and_nothing_is_inherited() -> None:

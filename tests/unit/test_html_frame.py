@@ -9,8 +9,8 @@ import re
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import style as report_style
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.html_frame import Frame, escape, icon
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import style as manager_style
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.pages.html_frame import Frame, escape, icon
 
 FRAMES = pytest.mark.parametrize("frame", [report_style.FRAME, manager_style.FRAME], ids=["report", "manager"])
 

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.prometheus import family
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.prometheus import family
 
 
 def test_family_has_a_header_and_one_line_for_each_known_value() -> None:

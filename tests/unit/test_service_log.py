@@ -10,8 +10,8 @@ import subprocess
 import sys
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import service_log
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import service_log
 
 
 class FailingStream(io.StringIO):

@@ -15,10 +15,10 @@ import threading
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from .. import service_log
 from ..errors import HaError
-from ..http_service import HEADERS, Listeners, LogFunction, Reply, Request, Site, as_json, check_token, failure
 from ..service_runner import argument_parser, exit_code, on_stop_signal
+from ..services import service_log
+from ..services.http_service import HEADERS, Listeners, LogFunction, Reply, Request, Site, as_json, check_token, failure
 from . import jobs, settings
 from .catalogue import catalogue
 from .file_audit import FileAudit

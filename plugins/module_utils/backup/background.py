@@ -16,8 +16,8 @@ import time
 import traceback
 from typing import Any, Callable, Mapping, Optional
 
-from .. import atomic_json
 from ..errors import HaError
+from ..files import atomic_json
 from ..server.deadline import Deadline
 
 STATUS_FILE = "at_work.json"

@@ -28,8 +28,8 @@ import time
 from typing import Callable, Iterator, Optional, Sequence
 
 from ..errors import HaError
-from ..service_log import log_plain
 from ..service_runner import argument_parser, exit_code, on_stop_signal
+from ..services.service_log import log_plain
 from . import settings
 from .manifest import MANIFEST, PROOFS
 from .repository import FULL, IDENTITY, STREAM, Repository

@@ -11,8 +11,8 @@ import fcntl
 import os
 from typing import Iterable, Optional
 
-from .. import durable_file
 from ..errors import os_error
+from ..files import durable_file
 from . import index, signature
 from .repository import Repository
 from .repository_reader import INDEX

@@ -17,7 +17,7 @@ import os
 import time
 from typing import Any, Callable, Iterator, Optional
 
-from .. import atomic_json, durable_file
+from ..files import atomic_json, durable_file
 from .repository import FULL, OFFSITE, Repository
 
 BACKUP, RESTORE, VERIFICATION, UPLOAD = "backup", "restore", "verification", "off-site copy"

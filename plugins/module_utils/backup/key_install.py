@@ -19,9 +19,9 @@ import subprocess
 from pathlib import Path
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
-from .. import durable_file
 from ..errors import HaError
-from ..fault_points import reach
+from ..files import durable_file
+from ..services.fault_points import reach
 from . import key_usage, keyring, signature
 from .file_codec import HAS_CRYPTOGRAPHY
 from .key_plan import KeyFacts, objection

@@ -11,8 +11,8 @@ import dataclasses
 import json
 import os
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from .repository import Repository
 
 NAME = "left_offsite.json"

@@ -10,7 +10,7 @@ import shutil
 import signal
 from typing import NamedTuple
 
-from .. import commands
+from ..programs import commands
 from ..server.session import Login
 
 _PR_SET_PDEATHSIG = 1

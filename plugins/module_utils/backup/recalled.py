@@ -10,8 +10,8 @@ from __future__ import annotations
 import json
 import os
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from .contents import Recalled
 from .repository import Repository
 

@@ -23,11 +23,12 @@ import sys
 import time
 from typing import Any, Callable, Iterable, Optional, Sequence
 
-from .. import durable_file, fault_points
 from ..errors import HaError, directory_error
+from ..files import durable_file
 from ..refusal import Refusal
-from ..service_log import log_plain
 from ..service_runner import argument_parser
+from ..services import fault_points
+from ..services.service_log import log_plain
 from . import index_file, left_offsite, manifest, manifest_file, recalled, settings
 from .contents import Contents
 from .index import Closed, Removed

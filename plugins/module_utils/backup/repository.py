@@ -19,8 +19,8 @@ import os
 import stat
 from typing import Any, Iterator, Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..server.deadline import Deadline
 
 FORMAT = 1

@@ -9,9 +9,9 @@ import os
 import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, TypeVar
 
-from .. import durable_file
 from ..coerce import real
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import GtidSet
 from . import index, manifest, manifest_file, recalled, schedule
 from .contents import Contents, Damage, FullBackup, Offsite, Recalled, RemovedBackup, Status, without_removed

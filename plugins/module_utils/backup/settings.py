@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional
 
-from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
+from ..services.config_file import NUMBER, Document, Kind, read_private
 from .retention import Policy, policy_errors
 
 PATH = "/etc/lossless-mysql-ha/backup-catalogue.json"

@@ -35,8 +35,8 @@ import tempfile
 from contextlib import ExitStack, contextmanager
 from typing import Any, Iterator, Mapping, Optional
 
-from ..durable_file import sync_directory
 from ..errors import HaError
+from ..files.durable_file import sync_directory
 from ..gtid import EMPTY, GtidSet, Interval, Origin
 from . import archive_rows, events, log_file
 from .archive_rows import ROWS_NAME

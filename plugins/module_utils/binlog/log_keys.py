@@ -16,7 +16,8 @@ import stat
 import tempfile
 from typing import Iterator, NamedTuple
 
-from .. import commands, durable_file
+from ..files import durable_file
+from ..programs import commands
 from ..server import keyring
 from ..server.log_encryption import KEY_PROGRAM, server_options
 

@@ -14,8 +14,8 @@ import os
 import uuid
 from typing import Callable, Generator, Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..server import reserved_connection
 from ..server.deadline import Deadline
 from ..server.session import Login, Session

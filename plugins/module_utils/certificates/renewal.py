@@ -17,12 +17,13 @@ import time
 from pathlib import Path
 from typing import Optional, Sequence
 
-from .. import durable_file, openssl
 from ..errors import HaError
+from ..files import durable_file
 from ..housekeeping import facts
+from ..programs import openssl
 from ..server.session import Login, Session
 from ..server.tls_reload import reload_tls
-from ..service_log import ERROR, INFO, log
+from ..services.service_log import ERROR, INFO, log
 from .authority import refused
 
 SETTINGS = "renewal.json"

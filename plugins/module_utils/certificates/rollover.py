@@ -15,8 +15,9 @@ import urllib.parse
 from pathlib import Path
 from typing import Optional, Sequence
 
-from .. import durable_file, openssl
 from ..errors import HaError
+from ..files import durable_file
+from ..programs import openssl
 from .authority import CERTIFICATE, CLUSTERS, KEY, cluster_file
 
 TRUST, SWITCH, FINISH, DEPLOYED = "trust", "switch", "finish", "deployed"

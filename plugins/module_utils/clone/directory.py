@@ -14,8 +14,8 @@ import os
 import time
 from typing import Any, Callable, Mapping, Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import GtidSet
 from ..refusal import Refusal
 from ..server.read import read_state

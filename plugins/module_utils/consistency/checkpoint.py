@@ -13,7 +13,7 @@ import json
 import os
 from typing import Any, Mapping, Optional
 
-from .. import durable_file
+from ..files import durable_file
 from . import state_file
 
 FORMAT = 3

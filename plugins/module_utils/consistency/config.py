@@ -10,9 +10,9 @@ import dataclasses
 import os
 from typing import Any, Mapping, Optional
 
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, read_private
 from ..server.session import Login
 from ..server.state import Member
+from ..services.config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, read_private
 from . import findings
 from .business import assertions
 from .recent.prepare import RecentOptions

@@ -17,8 +17,8 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..service_log import ERROR, INFO, WARNING, log
 from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser, exit_code
+from ..services.service_log import ERROR, INFO, WARNING, log
 from . import config, run, signals
 from .config import Config
 from .findings import PASS, SCHEMA_DIFFERS

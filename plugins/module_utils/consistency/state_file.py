@@ -12,8 +12,8 @@ import json
 import os
 from typing import Any, Iterator, Mapping
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 
 
 @contextlib.contextmanager

@@ -13,7 +13,7 @@ import time
 from typing import Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, END
+from ..files.journal import BEGIN, END
 from ..refusal import is_operator_name
 from ..replication import continue_alone
 from ..replication.continue_alone import is_in

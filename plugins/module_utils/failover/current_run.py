@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from typing import Any, Callable, Iterable, Iterator, Mapping, NoReturn, Optional, Protocol, Sequence
 
 from ..errors import HaError
+from ..files.journal import END, TESTIMONY, Journal
 from ..gtid import GtidSet
-from ..journal import END, TESTIMONY, Journal
 from ..refusal import Refusal
 from ..server.acknowledgers import DumpThread
 from ..server.applier_progress import ApplierActivity

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ..fault_points import VARIABLE, reach
+from ..services.fault_points import VARIABLE, reach
 
 PHASES = (
     "observe",

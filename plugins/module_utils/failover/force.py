@@ -11,8 +11,8 @@ from typing import Any
 
 from ..coerce import utc
 from ..errors import HaError
+from ..files.journal import BEGIN, END, FORCED
 from ..gtid import GtidSet
-from ..journal import BEGIN, END, FORCED
 from ..refusal import is_operator_name
 from ..replication import forced
 from ..replication.run import Report as Convergence

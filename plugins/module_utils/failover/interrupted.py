@@ -8,8 +8,8 @@ import os
 import time
 from typing import Callable, Optional
 
-from .. import durable_file, journal
-from ..journal import InterruptedRun
+from ..files import durable_file, journal
+from ..files.journal import InterruptedRun
 
 QUIET = 10.0
 """Seconds that a failover journal must be unmodified before the lock is probed to see whether its run is alive. The

@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
+from ..files.journal import BEGIN, TESTIMONY, InterruptedRun
 from ..gtid import GtidSet
-from ..journal import BEGIN, TESTIMONY, InterruptedRun
 from ..refusal import Reason, Refusal
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts

@@ -13,7 +13,7 @@ import socket
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, END, FORCED, InterruptedRun, Journal, new_run_id
+from ..files.journal import BEGIN, END, FORCED, InterruptedRun, Journal, new_run_id
 from ..refusal import Refusal
 from ..server.session import Login, Session
 from ..server.state import Member, Observation

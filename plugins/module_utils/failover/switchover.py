@@ -12,8 +12,8 @@ import dataclasses
 from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError, combine_errors
+from ..files.journal import END
 from ..gtid import GtidSet
-from ..journal import END
 from ..refusal import Refusal
 from ..server.locks import CAUGHT_UP
 from ..server.session import StatementFailed

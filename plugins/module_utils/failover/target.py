@@ -7,7 +7,7 @@ import contextlib
 import dataclasses
 from typing import Any, Sequence
 
-from ..journal import Journal, new_run_id
+from ..files.journal import Journal, new_run_id
 from ..replication import run as convergence
 from ..replication.effects import ExecutionOptions
 from ..replication.plan import Decide

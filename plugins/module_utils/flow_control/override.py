@@ -9,8 +9,8 @@ import json
 import os
 from typing import Callable
 
-from .. import atomic_json
 from ..errors import HaError
+from ..files import atomic_json
 from ..server.session import Session
 
 _WITHIN = 2.0

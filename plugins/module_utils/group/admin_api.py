@@ -16,8 +16,8 @@ import shutil
 import tempfile
 from typing import Iterator, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from ..server import accounts
 from ..server.dialect import version_tuple
 from ..server.session import Login, Session

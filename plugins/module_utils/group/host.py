@@ -10,8 +10,8 @@ import threading
 import time
 from typing import Iterable, Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 
 FULL_BELOW = 4 << 20
 """Free bytes below which a disk counts as full."""

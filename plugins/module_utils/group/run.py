@@ -9,13 +9,13 @@ import uuid
 from typing import Any, Optional, Sequence
 
 from ..errors import HaError
-from ..fault_points import reach
+from ..files.journal import BEGIN, END, Journal, new_run_id
 from ..gtid import GtidSet
-from ..journal import BEGIN, END, Journal, new_run_id
 from ..refusal import Refusal
 from ..server.locks import Locks
 from ..server.pool import Pool
 from ..server.session import Session
+from ..services.fault_points import reach
 from . import read, recovery, status, steps, unproven_restart
 from .cluster import Cluster
 from .desired_state import ABSENT, FAILED_OVER, PRESENT, SWITCHED_OVER, DesiredState

@@ -12,13 +12,13 @@ import sys
 import threading
 from typing import Optional, Sequence
 
-from ..config_file import MEMBER_OPTIONAL, NUMBER, Document, read_private
 from ..errors import HaError
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import Member
-from ..service_log import log_plain
 from ..service_runner import EXIT_CONFIG, argument_parser
+from ..services.config_file import MEMBER_OPTIONAL, NUMBER, Document, read_private
+from ..services.service_log import log_plain
 from . import connection_reserve, flow_control, read
 from .agent import Agent
 from .cluster import Cluster

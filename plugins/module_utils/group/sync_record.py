@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-from .. import durable_file
+from ..files import durable_file
 from .recovery import unsynced_settings
 from .state import Node
 

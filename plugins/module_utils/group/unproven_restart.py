@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import time
 
-from .. import journal
+from ..files import journal
 from .cluster import Cluster
 from .recovery import Choice
 

@@ -13,10 +13,10 @@ import stat
 import tempfile
 from typing import Optional, Sequence, Union
 
-from ..commands import Ended
-from ..durable_file import sync_directory
 from ..errors import HaError, os_error
-from ..safe_path import UnsafeLink, pinned
+from ..files.durable_file import sync_directory
+from ..files.safe_path import UnsafeLink, pinned
+from ..programs.commands import Ended
 from . import programs
 
 FILE, DIRECTORY, ANY_DIRECTORY, PERMISSIONS = "file", "directory", "any_directory", "permissions"

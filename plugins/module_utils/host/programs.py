@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Sequence
 
-from .. import commands
+from ..programs import commands
 
 
 def run(argv: Sequence[str], *, timeout: float = 300.0) -> commands.Ended:

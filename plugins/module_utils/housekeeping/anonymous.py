@@ -16,9 +16,9 @@ import os
 import shutil
 from typing import Callable, Iterable, Optional, Sequence
 
-from .. import durable_file
 from ..binlog import log_file
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import GtidSet, union
 from ..mysql_errors import ER
 from ..server import binlog_listing, schema, stand_in

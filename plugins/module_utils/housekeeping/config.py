@@ -7,9 +7,9 @@ import dataclasses
 import os
 from typing import Optional, Sequence
 
-from ..config_file import NUMBER, Document, read_private
 from ..server.client_sessions import HOUSEKEEPING
 from ..server.session import Login, Session
+from ..services.config_file import NUMBER, Document, read_private
 
 PATH = "/etc/lossless-mysql-ha/housekeeping.json"
 WITHIN = 5.0

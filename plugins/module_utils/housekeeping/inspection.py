@@ -9,12 +9,12 @@ from __future__ import annotations
 import contextlib
 from typing import Iterator, Mapping, Optional, Sequence
 
-from .. import atomic_json
 from ..errors import HaError
+from ..files import atomic_json
 from ..host import holds, package_managers
 from ..server.session import ConnectFailed
 from ..server.unfit_tables import listed
-from ..service_log import stdout_log
+from ..services.service_log import stdout_log
 from ..startup.check import advise, installation_parser, summarize
 from ..startup.effective import Installation, NextStart, prepare
 from ..startup.plan import worth_a_warning

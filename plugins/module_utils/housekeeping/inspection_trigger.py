@@ -7,7 +7,8 @@ import os
 import threading
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .. import commands, durable_file
+from ..files import durable_file
+from ..programs import commands
 from ..server.session import Session
 from .config import WITHIN
 from .findings import Finding

@@ -11,8 +11,8 @@ import ipaddress
 import json
 from typing import Any, Optional, Sequence, Union
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 
 Address = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
 Network = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]

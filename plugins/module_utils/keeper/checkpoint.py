@@ -10,8 +10,8 @@ import secrets
 from pathlib import Path
 from typing import Callable, Optional, Sequence
 
-from .. import durable_file, relay_log_report
 from ..errors import HaError
+from ..files import durable_file, relay_log_report
 from ..gtid import GtidSet
 from ..server import out_of_band_heartbeat, receiver_checkpoint, schema
 from ..server.executed import read_executed

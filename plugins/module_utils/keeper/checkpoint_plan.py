@@ -10,8 +10,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
+from ..files.relay_log_report import RelayLogReport
 from ..gtid import EMPTY, GtidSet
-from ..relay_log_report import RelayLogReport
 from ..server.receiver_checkpoint import find_loss
 from ..server.state import Contact, Member, ReceiverCheckpoint, TermRow
 from ..topology.semi_sync_report import FRESH_WITHIN

@@ -7,10 +7,10 @@ import dataclasses
 import os
 from typing import Any, Mapping, Optional
 
-from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
+from ..services.config_file import NUMBER, Document, Kind, read_private
 from . import address, lease, status
 from .fencing import SparedAccounts
 from .hook import Hook

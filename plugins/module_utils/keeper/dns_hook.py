@@ -15,8 +15,8 @@ import socket
 import sys
 from typing import Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 
 TIMEOUT = 5
 _NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_.:-]*[A-Za-z0-9.])?|[0-9A-Fa-f:]+")

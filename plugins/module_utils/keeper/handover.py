@@ -13,8 +13,8 @@ import os
 from pathlib import Path
 from typing import Optional
 
-from .. import atomic_json
-from ..durable_file import read_json_or_empty
+from ..files import atomic_json
+from ..files.durable_file import read_json_or_empty
 from .restart import systemctl
 from .suspension import Suspension
 

@@ -8,9 +8,9 @@ import re
 import urllib.parse
 from typing import Optional
 
-from .. import prometheus
 from ..errors import HaError
-from ..http_service import Reply, Request, as_json, failure
+from ..services import prometheus
+from ..services.http_service import Reply, Request, as_json, failure
 from ..topology.lineage import was_forced_since
 from ..units import parse_duration
 from .health import Status, check_health, check_primary, check_replica, replica_lag

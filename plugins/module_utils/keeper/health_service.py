@@ -12,10 +12,10 @@ import os
 import time
 from typing import Optional, Sequence
 
-from .. import http_service
 from ..errors import HaError
-from ..service_log import ERROR, log
 from ..service_runner import Systemd
+from ..services import http_service
+from ..services.service_log import ERROR, log
 from . import health_routes, status
 
 THREADS = 64

@@ -17,8 +17,8 @@ import subprocess
 import threading
 from typing import Any, Callable, Mapping, Optional
 
-from ..hook_environment import hook_environment
-from ..service_log import ERROR, INFO, WARNING
+from ..services.hook_environment import hook_environment
+from ..services.service_log import ERROR, INFO, WARNING
 from .heartbeat import Clock, SharedState
 
 FIRST_RETRY, LAST_RETRY = 1.0, 10.0

@@ -12,7 +12,7 @@ import math
 from typing import Any, Callable, Optional, Protocol, Sequence, Union
 
 from ..errors import HaError
-from ..service_log import ERROR, INFO, WARNING
+from ..services.service_log import ERROR, INFO, WARNING
 from . import fence_plan, lease
 from .address import Vip
 from .fencing import FencingState

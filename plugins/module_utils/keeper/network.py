@@ -8,7 +8,7 @@ import selectors
 from typing import Any, Mapping, Optional
 
 from ..errors import HaError
-from ..service_log import WARNING, log
+from ..services.service_log import WARNING, log
 from . import address, hold_rules, neighbour, netlink, resets
 from .address import Vip
 from .waiting_clients import WaitingClients

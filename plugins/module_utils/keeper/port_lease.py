@@ -7,7 +7,7 @@ import math
 from typing import Any, Callable, Protocol
 
 from ..errors import HaError
-from ..service_log import ERROR, INFO, WARNING
+from ..services.service_log import ERROR, INFO, WARNING
 from . import lease
 from .port_rules import WritePort
 

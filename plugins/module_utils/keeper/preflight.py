@@ -10,8 +10,8 @@ import re
 from pathlib import Path
 from typing import Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from . import port_rules, write_port
 
 _TIMEOUT = 30.0

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Callable, Optional, Sequence
 
-from .. import commands
+from ..programs import commands
 
 AFTER = 10.0
 """Seconds between the fence and the restart, during which the failover can inspect the old primary."""

@@ -17,15 +17,15 @@ import sys
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .. import relay_log_report
 from ..errors import HaError, combine_errors
+from ..files import relay_log_report
 from ..flow_control.override import Override
 from ..flow_control.poller import Poller
 from ..server.keeper_report import Problem
 from ..server.session import Session
 from ..server.state import Member
-from ..service_log import ERROR, INFO, WARNING, log, write_in_background
 from ..service_runner import CHECK_HELP, STOP_SIGNALS, Systemd, argument_parser, exit_code
+from ..services.service_log import ERROR, INFO, WARNING, log, write_in_background
 from . import (
     address,
     checkpoint,

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any, Mapping, Optional
 
-from .. import atomic_json
+from ..files import atomic_json
 
 PATH = "/run/lossless-mysql-ha/keeper.json"
 CONFIG_PATH = "/etc/lossless-mysql-ha/keeper.json"

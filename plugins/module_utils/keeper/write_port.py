@@ -9,8 +9,8 @@ import re
 import socket
 from typing import Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from . import port_rules
 from .port_rules import WritePort
 

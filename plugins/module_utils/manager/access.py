@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from typing import Any, Mapping, NamedTuple, Optional
 
-from ..config_file import Document
+from ..services.config_file import Document
 
 SHARED_TOKEN = "(shared)"
 """The name under which the token without a name is recorded."""

@@ -12,8 +12,8 @@ import os
 import urllib.parse
 from typing import Optional
 
-from ..config_file import Document, read_private
 from ..errors import HaError
+from ..services.config_file import Document, read_private
 
 REGISTER = "Run the playbook lossless.mysql_ha.backup."
 

@@ -14,13 +14,13 @@ import urllib.parse
 from typing import Any, Mapping, Optional
 
 from .. import detection
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
 from ..detection import DEFAULT_WRITE_STALL, SHORTEST_WRITE_STALL
 from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING, Request
 from ..flow_control.backlog import DEFAULT_LIMIT
 from ..server.session import Login
 from ..server.state import ACKNOWLEDGEMENTS, DELAYED, WITHDRAWN, Member
+from ..services.config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
 from ..topology.places import fold
 from . import hook_template, verdict
 from .access import Https, parse_https, parse_tokens

@@ -17,9 +17,9 @@ import threading
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .. import durable_file
-from ..durable_file import DurableFile
 from ..errors import HaError, defect
+from ..files import durable_file
+from ..files.durable_file import DurableFile
 from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
 from .state_disk import DiskHangs, DiskQueue
 

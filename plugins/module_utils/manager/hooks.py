@@ -22,7 +22,7 @@ import urllib.parse
 import urllib.request
 from typing import IO, Any, Mapping, NamedTuple
 
-from ..hook_environment import hook_environment
+from ..services.hook_environment import hook_environment
 from .config import Hook
 from .hook_template import line, substitute
 

@@ -10,7 +10,7 @@ from typing import Callable, Sequence
 from ..errors import HaError
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
-from ..service_log import INFO, WARNING
+from ..services.service_log import INFO, WARNING
 from . import auto_repair, policy, verdict
 from .config import ClusterConfig
 from .fence import fence_old_primary

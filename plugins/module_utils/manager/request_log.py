@@ -14,7 +14,7 @@ import os
 import threading
 from typing import Any, Optional
 
-from .. import durable_file
+from ..files import durable_file
 from .state_disk import DiskHangs, DiskQueue
 
 FILE = "requests.jsonl"

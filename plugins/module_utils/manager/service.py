@@ -14,8 +14,8 @@ import threading
 from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
-from ..service_log import ERROR, INFO, log, write_in_background
 from ..service_runner import argument_parser, exit_code, on_stop_signal
+from ..services.service_log import ERROR, INFO, log, write_in_background
 from . import config
 from .api import Api
 from .config import Config

@@ -13,7 +13,7 @@ import functools
 from typing import Any, Callable, Mapping, Optional, TypeVar
 
 from ..errors import HaError
-from ..journal import InterruptedRun, Journal, unwritable
+from ..files.journal import InterruptedRun, Journal, unwritable
 
 WRITE_SECONDS = 1.0
 """Time for one synced write, after which the disk counts as hung."""

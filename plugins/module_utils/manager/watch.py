@@ -23,7 +23,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 from ..errors import HaError
 from ..failover.interrupted import InterruptedRuns
 from ..failover.plan import PLANNED
-from ..service_log import ERROR, INFO, WARNING
+from ..services.service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
 from ..version import VERSION

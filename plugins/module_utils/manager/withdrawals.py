@@ -15,9 +15,9 @@ import time
 from typing import Any, Callable, Optional, Sequence
 
 from ..errors import HaError
-from ..journal import amend_report
+from ..files.journal import amend_report
 from ..server.state import WITHDRAWN, TermRow
-from ..service_log import ERROR, WARNING
+from ..services.service_log import ERROR, WARNING
 from ..topology.observe import Members
 from ..topology.withdrawal import Withdrawal
 from ..topology.withdrawal_queries import read_withdrawals

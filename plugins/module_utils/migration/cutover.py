@@ -12,13 +12,13 @@ import time
 from typing import Any, Sequence
 
 from ..errors import HaError
-from ..fault_points import reach
 from ..gtid import GtidSet
 from ..recovery.checkpoint_file import progress
 from ..recovery.model import REGISTERED, SEEDED, Checkpoint
 from ..server import scheduled_events
 from ..server.executed import read_executed
 from ..server.session import Session
+from ..services.fault_points import reach
 from . import channel, fencing, opening, reverse, rollback
 from .model import CLOSED, CUT_OVER, FENCED, INTERNAL, PREPARED, QUICKLY, Migration
 from .review import require_no_obstacles

@@ -7,8 +7,8 @@ import contextlib
 import os
 from typing import Any, Iterator, Mapping
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..mysql_errors import ER
 from ..server import xa
 from ..server.session import Session, StatementFailed

@@ -6,7 +6,6 @@ from __future__ import annotations
 import dataclasses
 
 from ..errors import HaError
-from ..fault_points import reach
 from ..recovery.model import Checkpoint
 from ..recovery.new_server import Layout, first_record
 from ..refusal import Refusal
@@ -16,6 +15,7 @@ from ..replication.run import converge
 from ..replication.situation import DesiredState, Primary, Situation, account_of, apply_out_of_service
 from ..server.session import Login
 from ..server.state import NoAnswer
+from ..services.fault_points import reach
 from ..topology.observe import Members
 from . import channel
 from .model import QUICKLY, WITHIN, Migration

@@ -13,7 +13,6 @@ import dataclasses
 from typing import Any
 
 from ..errors import HaError
-from ..fault_points import reach
 from ..gtid import GtidSet
 from ..recovery.model import SEEDED, Checkpoint
 from ..replication import receivers, repoint, semi_sync
@@ -24,6 +23,7 @@ from ..server.locks import Locks
 from ..server.schema import SCHEMA
 from ..server.session import Session
 from ..server.state import Observation, ServerState
+from ..services.fault_points import reach
 from ..topology.diagnose import primary_of_record
 from ..topology.observe import Members
 from . import channel, fencing, review

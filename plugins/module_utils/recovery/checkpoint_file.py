@@ -9,8 +9,8 @@ import json
 import os
 from typing import Any, Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..restore import run as restore
 from .model import Checkpoint
 

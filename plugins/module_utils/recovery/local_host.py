@@ -9,7 +9,6 @@ import glob
 import os
 from typing import Any, Iterator, Mapping, Optional
 
-from .. import durable_file
 from ..backup import programs
 from ..backup.manifest import SETTINGS
 from ..backup.names import binlog_sort_key
@@ -18,6 +17,7 @@ from ..binlog.archive import server_uuid
 from ..binlog.index import read_index
 from ..clone.facts import read_clone_facts
 from ..errors import HaError
+from ..files import durable_file
 from ..group import metadata
 from ..gtid import EMPTY, GtidSet, union
 from ..server import keyring, option_files, scheduled_events

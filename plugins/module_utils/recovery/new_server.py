@@ -11,7 +11,6 @@ from ..clone import copy
 from ..clone.facts import read_clone_facts
 from ..clone.plan import MARGIN, SPARE
 from ..errors import HaError, defect
-from ..fault_points import reach
 from ..group import metadata
 from ..refusal import Reason, Refusal
 from ..server import scheduled_events, schema
@@ -20,6 +19,7 @@ from ..server.executed import read_executed
 from ..server.read import read_state
 from ..server.session import CloneLogin, Login, Session
 from ..server.state import Member, ServerState, TermRow
+from ..services.fault_points import reach
 from ..topology import standby
 from ..topology.proof import UNPROVEN
 from ..units import format_size

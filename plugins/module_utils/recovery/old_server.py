@@ -12,18 +12,18 @@ import os
 import shutil
 from typing import Iterator, Optional, Sequence
 
-from .. import durable_file
 from ..backup import background
 from ..binlog.archive import server_uuid
 from ..binlog.files import membership
 from ..errors import HaError
-from ..fault_points import reach
+from ..files import durable_file
 from ..gtid import EMPTY, GtidSet
 from ..mysql_errors import ER
 from ..replication import repoint
 from ..server import client_sessions
 from ..server.read import read_state
 from ..server.session import Session, StatementFailed
+from ..services.fault_points import reach
 from ..units import format_size
 from .local_host import MARKER, WITHIN, LocalHost, inspect
 from .model import Checkpoint, HostState

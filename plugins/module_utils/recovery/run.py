@@ -18,7 +18,6 @@ from ..backup.repository import Repository
 from ..backup.stream.native_engine import Native
 from ..backup.stream.remaining import archive_remaining
 from ..errors import HaError
-from ..fault_points import reach
 from ..gtid import GtidSet, union
 from ..refusal import Reason, Refusal
 from ..restore import donor as clone_donor
@@ -27,6 +26,7 @@ from ..restore.instance import RestoredCopy
 from ..restore.target import Moment, Newest
 from ..server.session import Login
 from ..server.state import Member
+from ..services.fault_points import reach
 from . import donor, plan, summary, survivors
 from .checkpoint_file import STOP_WITHIN, CheckpointFile, progress
 from .model import FINISHED, REGISTERED, SEEDED, STARTED, Checkpoint, HostState, Order

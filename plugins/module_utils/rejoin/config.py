@@ -6,11 +6,11 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional
 
-from .. import relay_log_report
-from ..config_file import MEMBER_OPTIONAL, NUMBER, Document, Kind, read_private
+from ..files import relay_log_report
 from ..server import reserved_connection
 from ..server.session import CloneLogin, Login
 from ..server.state import Member
+from ..services.config_file import MEMBER_OPTIONAL, NUMBER, Document, Kind, read_private
 from . import record
 from .rewind import ArchiveSettings
 from .stopped_server import ServerPaths

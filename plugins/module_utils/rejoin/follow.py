@@ -31,7 +31,6 @@ from typing import Callable, Optional, Sequence
 
 from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
-from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet
 from ..housekeeping.anonymous import mark_local_server
 from ..replication import receivers, repoint
@@ -41,8 +40,9 @@ from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Rejoin, ServerState
-from ..service_log import stdout_log
 from ..service_runner import EXIT_CONFIG, argument_parser
+from ..services.fault_points import reach
+from ..services.service_log import stdout_log
 from ..topology import lineage, reattachment
 from ..topology.observe import Members
 from . import config, errant, peers, record, relay_discard, reopen, self_clone

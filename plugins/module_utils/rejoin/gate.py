@@ -37,12 +37,12 @@ from typing import Callable, Optional, Sequence
 
 from ..binlog.archive import server_uuid
 from ..errors import HaError
-from ..fault_points import reach
 from ..refusal import Refusal
 from ..server import socket_lock
 from ..server.state import PENDING, Member, Observation, Rejoin
-from ..service_log import stdout_log
 from ..service_runner import argument_parser
+from ..services.fault_points import reach
+from ..services.service_log import stdout_log
 from ..topology.observe import Members
 from . import announce as rejoin_table
 from . import config, disk_space, peers, record, relay_check, rewind, stopped_server, torn_binlog, torn_group_log

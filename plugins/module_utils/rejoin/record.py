@@ -12,8 +12,8 @@ import json
 import os
 from typing import Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 
 NAME = "rejoin.json"
 DIRECTORY = "/var/lib/lossless-mysql-ha/rejoin"

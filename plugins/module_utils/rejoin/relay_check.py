@@ -13,7 +13,6 @@ import itertools
 import os
 from typing import Callable, Iterable
 
-from .. import relay_log_report
 from ..binlog import log_file, relay_index, relay_scanner, relay_writer, tail
 from ..binlog.archive import server_uuid
 from ..binlog.events import MAGIC, malformed
@@ -22,9 +21,10 @@ from ..binlog.index import read_index
 from ..binlog.relay_index import RelayIndex
 from ..binlog.relay_parts import Head, Hole, Run, Scan
 from ..errors import HaError
-from ..fault_points import reach
+from ..files import relay_log_report
+from ..files.relay_log_report import RelayLogReport
 from ..gtid import EMPTY, GtidSet, union
-from ..relay_log_report import RelayLogReport
+from ..services.fault_points import reach
 from . import relay_store, rewind
 from .config import Config
 from .relay_plan import Repair, find_executed_since, plan_repair

@@ -12,10 +12,10 @@ import tempfile
 import time
 from typing import Iterable, Mapping, Optional
 
-from .. import durable_file
 from ..binlog import log_file
 from ..binlog.archive import RESERVE
 from ..binlog.log_keys import Key
+from ..files import durable_file
 
 DIRECTORY = "relay-logs"
 """Below the directory of the rejoin records."""

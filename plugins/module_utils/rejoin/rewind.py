@@ -19,9 +19,9 @@ import shutil
 from contextlib import contextmanager
 from typing import BinaryIO, Callable, Iterator
 
-from .. import durable_file
 from ..binlog import archive, log_file
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import GtidSet
 from . import record
 from .plan import Rewind

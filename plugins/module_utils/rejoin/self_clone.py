@@ -15,12 +15,12 @@ import os
 import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Union
 
-from .. import durable_file
 from ..clone import copy
 from ..clone.facts import read_progress
 from ..clone.plan import choose_donor, donors_in_order
 from ..clone.progress import COMPLETED, RUNNING
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason
 from ..server.read import read_state

@@ -17,12 +17,12 @@ import socket
 import tempfile
 from typing import Any, Mapping, Optional, Sequence
 
-from .. import durable_file
 from ..backup import programs, repository_reader
 from ..backup.coverage import ArchivedBinlog
 from ..backup.repository import Repository
 from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError, directory_error
+from ..files import durable_file
 from ..server.session import ConnectFailed
 from ..server.state import LOGIN_FAILED
 from . import run

@@ -22,12 +22,12 @@ from ..backup.offsite import config
 from ..backup.offsite.bring import ALL, NEWEST, RETAINED, RepositoryDownload, Wanted
 from ..backup.offsite.download_plan import following_files, require_backup
 from ..backup.offsite.remote_contents import Trust
-from ..config_file import Document, Kind
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server.dialect import version_tuple
-from ..service_log import log_plain
+from ..services.config_file import Document, Kind
+from ..services.service_log import log_plain
 from . import timestamps
 from .plan import PROGRAMS, HostFacts, RestorePlan, RestoreSpec, decide, files_up_to, is_after_archive
 from .request import parse_target

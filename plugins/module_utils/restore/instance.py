@@ -18,12 +18,12 @@ import subprocess
 import time
 from typing import Any, Mapping, Optional, Sequence
 
-from .. import durable_file
 from ..backup import tablespace_keyring
 from ..backup.disk_space import used_by
 from ..backup.resources import Activity
 from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
+from ..files import durable_file
 from ..server.accounts import random_password
 from ..server.deadline import Deadline
 from ..server.session import ConnectFailed, Login, Session

@@ -23,13 +23,13 @@ from ..backup.scratch_mysqld import ScratchMysqld
 from ..binlog.files import membership
 from ..coerce import utc
 from ..errors import HaError
-from ..fault_points import reach
 from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Refusal
 from ..server import scheduled_events
 from ..server import xa as server_xa
 from ..server.executed import read_executed
 from ..server.session import Session
+from ..services.fault_points import reach
 from . import clients, dump, fallback, partial_restore, prediction, replay, wait_for_archiver, xa
 from .authenticity import unauthenticated_parts
 from .backup_files import BackupFiles, damaged

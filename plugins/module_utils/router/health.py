@@ -14,10 +14,10 @@ import os
 import sys
 from typing import Optional, Sequence
 
-from ..config_file import read_private
 from ..errors import HaError
 from ..mysql_errors import ER
 from ..server.session import Login, Session
+from ..services.config_file import read_private
 from . import cluster
 from .plan import READ_ONLY, READ_WRITE
 from .run import RECORD

@@ -12,8 +12,9 @@ import shutil
 import urllib.parse
 from typing import Any, Callable, Mapping, Sequence
 
-from .. import commands, durable_file, openssl
 from ..errors import HaError
+from ..files import durable_file
+from ..programs import commands, openssl
 from ..refusal import Refusal
 from ..server.dialect import version_tuple
 from ..server.session import Login

@@ -21,8 +21,8 @@ import socket
 import sys
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from .option_files import FIRST_FILES, SECTIONS, parse_option_file, read, read_with_includes
 from .session import Login, Session
 

@@ -9,7 +9,7 @@ import os
 import re
 from typing import Mapping
 
-from .. import commands
+from ..programs import commands
 
 COMPONENT = "component_keyring_file"
 MANIFEST = json.dumps({"components": f"file://{COMPONENT}"})

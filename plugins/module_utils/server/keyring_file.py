@@ -21,7 +21,7 @@ import struct
 import sys
 from typing import Optional, Sequence
 
-from ..safe_path import pinned
+from ..files.safe_path import pinned
 
 _READ, _WRITE = (1, 2) if platform.machine().startswith(("ppc", "mips", "sparc")) else (2, 1)
 _GET_FLAGS = _READ << 30 | struct.calcsize("l") << 16 | 0x6601

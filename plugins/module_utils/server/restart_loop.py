@@ -19,9 +19,9 @@ import sys
 import time
 from typing import Mapping, Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
 from ..mysql_errors import ER
+from ..programs import commands
 from . import option_files
 
 MARK = "mysqld is in a restart loop"

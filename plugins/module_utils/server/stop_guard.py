@@ -32,7 +32,7 @@ import time
 from typing import Callable, Optional, Sequence
 
 from ..errors import HaError
-from ..service_log import stdout_log
+from ..services.service_log import stdout_log
 from . import client_sessions
 from .dialect import SUPER_READ_ONLY
 from .session import Login, Session

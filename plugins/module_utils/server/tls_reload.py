@@ -11,7 +11,7 @@ import contextlib
 import os
 from typing import Callable
 
-from .. import openssl
+from ..programs import openssl
 from . import client_sessions
 from .deadline import Deadline
 from .session import Session, StatementFailed

@@ -12,7 +12,7 @@ import re
 import sys
 from typing import Callable
 
-from .. import commands
+from ..programs import commands
 from ..server.option_files import read_with_includes
 
 

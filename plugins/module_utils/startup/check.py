@@ -11,8 +11,8 @@ import os
 import sys
 from typing import Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from . import persisted, unchecked_starts
 from .effective import Installation, NextStart, prepare
 from .plan import PERSISTED, Difference, log_path, parse_option

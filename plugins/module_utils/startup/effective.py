@@ -13,7 +13,8 @@ import pwd
 import re
 from typing import Any, Optional, Sequence
 
-from .. import commands, durable_file
+from ..files import durable_file
+from ..programs import commands
 from ..server import option_files
 from ..server.settings import normal
 from . import persisted

@@ -8,8 +8,8 @@ import os
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 
 FILE = "mysqld-auto.cnf"
 

@@ -13,7 +13,7 @@ import os
 import time
 from typing import Any, Mapping
 
-from .. import durable_file
+from ..files import durable_file
 from ..server.option_files import parse_option_file, read
 from ..server.stand_in import DIRECTORY
 

@@ -11,8 +11,8 @@ import re
 import shlex
 from typing import Iterable, Mapping, Optional, Sequence
 
-from .. import commands
 from ..errors import HaError
+from ..programs import commands
 from ..server.option_files import read
 
 WITHIN = 30.0

@@ -7,12 +7,12 @@ import dataclasses
 from typing import Any, Mapping
 
 from ..backup.file_codec import read_key
-from ..config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from ..consistency.business import assertions
 from ..consistency.config import parse_limits
 from ..consistency.report.files import ReportDestination
 from ..server.session import Login
 from ..server.state import Member
+from ..services.config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from .reference import PRIMARY, REPLICA
 from .run import Request
 

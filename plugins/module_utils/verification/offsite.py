@@ -9,13 +9,13 @@ import os
 import time
 from typing import Any
 
-from .. import durable_file
 from ..backup import repository_reader
 from ..backup.coverage import ArchivedBinlog
 from ..backup.manifest import MANIFEST
 from ..backup.offsite import names, trial_download
 from ..backup.repository import Repository
 from ..errors import HaError, os_error
+from ..files import durable_file
 from . import run
 
 _SERVER_ID_OFFSET = 65536

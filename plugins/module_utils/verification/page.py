@@ -11,7 +11,7 @@ from ..consistency import findings
 from ..consistency.report.formatting import format_count, one_line
 from ..consistency.report.page import text
 from ..consistency.report.style import BAD, FRAME, NOTICE, WELL
-from ..html_frame import icon
+from ..pages.html_frame import icon
 from ..units import format_duration, format_size
 
 UNFINISHED = "unfinished"

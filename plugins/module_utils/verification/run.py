@@ -17,7 +17,6 @@ import os
 import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from .. import durable_file
 from ..backup import jobs, manifest, manifest_file, programs, repository_reader, signature
 from ..backup.contents import PASS, Contents, FullBackup
 from ..backup.coverage import current_backups
@@ -32,6 +31,7 @@ from ..consistency.checkpoint import Checkpoint
 from ..consistency.report import formatting
 from ..consistency.throttle import Thresholds, Throttle
 from ..errors import HaError, os_error
+from ..files import durable_file
 from ..gtid import GtidSet
 from ..restore import catch_up
 from ..restore import run as restoring

@@ -27,12 +27,12 @@ import time
 import urllib.parse
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .. import durable_file
 from ..consistency import signals
 from ..consistency.report import files, formatting
 from ..errors import HaError
-from ..service_log import log_escaped
+from ..files import durable_file
 from ..service_runner import EXIT_CONFIG, EXIT_TEMPFAIL, argument_parser
+from ..services.service_log import log_escaped
 from . import config, offsite, page, run
 
 NOT_PROVEN = 1

@@ -17,7 +17,7 @@ import threading
 import time
 from typing import Any, Mapping, Optional, Sequence
 
-from .. import durable_file
+from ..files import durable_file
 
 CONTROL, KEEPER, MONITOR, REJOIN, REPLICATION = "control", "keeper", "monitor", "rejoin", "replication"
 """The roles. ``rejoin`` reads and locks; from a sidecar's own host it has ``control``, as over mysqld there.

@@ -13,7 +13,7 @@ import os
 import zlib
 from typing import Optional
 
-from .. import durable_file
+from ..files import durable_file
 
 NAME = "checkpoint"
 STORE_EVERY = 0.8

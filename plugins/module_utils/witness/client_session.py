@@ -19,7 +19,7 @@ from ..mysql_errors import ER
 from ..server import out_of_band_heartbeat
 from ..server import witness as verbs
 from ..server.session_variables import WAIT_TIMEOUT
-from ..service_log import INFO, log
+from ..services.service_log import INFO, log
 from . import dump, wire
 from .accounts import CONTROL, KEEPER, MONITOR, REJOIN, REPLICATION
 from .core import Witness

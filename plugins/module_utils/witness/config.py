@@ -6,9 +6,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional
 
-from ..config_file import Document, read_private
 from ..server.session import Login
 from ..server.witness import DEFAULT_PORT
+from ..services.config_file import Document, read_private
 
 PATH = "/etc/lossless-mysql-ha/witness/witness.json"
 SMALLEST_LIMIT = 1 << 20

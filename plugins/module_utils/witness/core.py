@@ -15,7 +15,7 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..server import out_of_band_heartbeat
 from ..server.state import CONNECTING, OFF, Heartbeat
-from ..service_log import INFO, WARNING, log
+from ..services.service_log import INFO, WARNING, log
 from . import forgotten
 from . import orders as stored
 from .checkpoint import CONTACT_MARGIN, LONGEST_HEARTBEAT, Checkpoint, CheckpointFile

@@ -9,8 +9,8 @@ from __future__ import annotations
 import contextlib
 import os
 
-from .. import durable_file
-from ..service_log import WARNING, log
+from ..files import durable_file
+from ..services.service_log import WARNING, log
 
 NAME = "forgotten"
 

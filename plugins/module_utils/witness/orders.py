@@ -13,8 +13,8 @@ import os
 import uuid
 from typing import Any, Mapping, Optional
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import EMPTY
 from . import tail
 

@@ -19,7 +19,7 @@ from ..errors import HaError
 from ..mysql_errors import ER
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import CONNECTING, OFF, ON, WITNESS_FULL
-from ..service_log import INFO, WARNING, log
+from ..services.service_log import INFO, WARNING, log
 from .checkpoint import CONTACT_MARGIN
 from .config import Config
 from .orders import Source, set_running

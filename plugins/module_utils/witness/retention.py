@@ -18,7 +18,7 @@ from ..server.session import PROGRAM, Session
 from ..server.signals import set_signal
 from ..server.state import OFF, ON, WITNESS_FULL
 from ..server.witness import SIDECAR_LOCK
-from ..service_log import WARNING, log
+from ..services.service_log import WARNING, log
 from .core import Witness
 from .orders import Source
 

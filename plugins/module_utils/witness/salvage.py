@@ -15,8 +15,8 @@ import time
 import zlib
 from typing import BinaryIO, Iterable, Iterator
 
-from .. import durable_file
 from ..binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH
+from ..files import durable_file
 from ..gtid import GtidSet
 from . import segment
 

@@ -12,12 +12,12 @@ import sys
 import threading
 from typing import Callable, Optional, Sequence
 
-from .. import durable_file
 from ..errors import HaError
+from ..files import durable_file
 from ..mysql_errors import ER
 from ..server.witness import VERSION_SUFFIX
-from ..service_log import ERROR, INFO, WARNING, log, write_in_background
 from ..service_runner import Systemd, argument_parser, exit_code, on_stop_signal
+from ..services.service_log import ERROR, INFO, WARNING, log, write_in_background
 from . import config
 from .accounts import CONTROL, REJOIN, Authenticator
 from .catch_up import CatchUp

@@ -17,11 +17,11 @@ import threading
 import time
 from typing import BinaryIO, Optional, Union
 
-from .. import durable_file
 from ..binlog import events
 from ..errors import HaError
+from ..files import durable_file
 from ..gtid import EMPTY, GtidSet
-from ..service_log import WARNING, log
+from ..services.service_log import WARNING, log
 from . import forgotten, salvage, segment
 
 FILE_SIZE = 16 << 20

@@ -24,11 +24,11 @@ import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec, manifest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import table_checksums
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.fault_points import VARIABLE
 from containers import WITHOUT_SYNC
 from module_runner import ROOT, Call, play
 from replica_pair import Pair

@@ -31,8 +31,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repositor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import contents
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.fault_points import VARIABLE
 from test_binlog_stream import ACCOUNT, PASSWORD, USER, executed, until_has, writing
 from waiting import eventually
 

@@ -8,7 +8,7 @@ import socket
 import struct
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.programs import openssl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import tls_reload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.tls_reload import reload_tls

@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 import scratch
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.unreadable_relay_log import UnreadableRelayLog
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config, relay_check, relay_discard

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import fault_points
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import (
@@ -27,6 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.download import Needs
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Moment, Newest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import fault_points
 
 from .fake_remote import Shelf, lies_in, written
 from .world import World

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import fault_points
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, without_removed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
@@ -21,6 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import NewEpoch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import fault_points
 
 from .test_coverage import fortnight
 from .world import World

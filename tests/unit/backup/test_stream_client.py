@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import atomic_json
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
@@ -31,6 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.stream_copier import Copier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import atomic_json
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member

@@ -8,7 +8,6 @@ import random
 from pathlib import Path
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import fault_points
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, repository_reader, timeline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.index_file import append
@@ -18,6 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.ar
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import fault_points
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream import FILES, KEY, UUID, receive, stored
 
 BASE = GtidSet.parse(f"{UUID}:1-3")

@@ -15,13 +15,13 @@ from contextlib import contextmanager
 from typing import Any, Optional
 from unittest import mock
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import (
     chunk_compare,
     run,
     table_check,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table, TableName
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement

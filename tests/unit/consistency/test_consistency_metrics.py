@@ -7,9 +7,9 @@ import re
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import prometheus
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import metrics
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import prometheus
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -13,11 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import service_log
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import config, program
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.run import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.service_runner import EXIT_CONFIG, EXIT_TEMPFAIL
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import service_log
 
 from . import reports
 from .test_consistency_config import SECRET, settings

@@ -10,10 +10,10 @@ import stat
 from pathlib import Path
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import files as report_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.files import ReportDestination
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import durable_file
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -13,7 +13,7 @@ from typing import Callable, Optional
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, ON
 
 from .simulated import Cluster, LiveEffects

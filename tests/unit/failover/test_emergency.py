@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, ON
 
 from .runs import FILTER, RUNS, after_control_host_partition, after_crash, check, commit_on_all_writable, run

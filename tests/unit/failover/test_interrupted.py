@@ -16,7 +16,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import interrupted
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.interrupted import QUIET, InterruptedRuns
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import END, Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import END, Journal
 
 LATER = 1e9
 """A time long after all writes."""

@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal as journals
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.durable_file import DurableFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import END, Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal as journals
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.durable_file import DurableFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import END, Journal
 
 
 def opened(directory: Path, run_id: str = "run-1", cluster: str = "ledger") -> Journal:
@@ -105,7 +105,7 @@ def test_lock_is_released_when_its_process_dies(tmp_path: Path) -> None:
     """SIGKILL leaves the journal and the lock file, but not the lock."""
     script = (
         "import os, signal, sys\n"
-        "from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal\n"
+        "from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal\n"
         "journal = Journal(sys.argv[1], 'ledger', 'run-1')\n"
         "journal.acquire()\n"
         "journal.write('begin', request={'mode': 'planned'})\n"

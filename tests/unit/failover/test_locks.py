@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 
 from .runs import RUNS, SITUATIONS, boundaries, check, run
 from .simulated import Cluster, Killed, LiveEffects

@@ -10,8 +10,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import union
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON
 
 from .runs import (

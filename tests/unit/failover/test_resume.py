@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused, Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 
 from .runs import SITUATIONS, after_control_host_partition, after_crash, boundaries, check, commit_on_all_writable, run

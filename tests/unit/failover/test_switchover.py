@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.switchover import VIP_RELEASE_SECONDS
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON
 
 from .runs import FILTER, RUNS, check, run

@@ -7,7 +7,7 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import checkpoint, service, write_port
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.checkpoint_plan import PrimarySample, Tracker
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import receiver_checkpoint

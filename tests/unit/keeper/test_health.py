@@ -9,7 +9,6 @@ import json
 import socket
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     health_routes,
     health_service,
@@ -17,6 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     status,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 
 NOW = 100.0
 GOOD = replica.Sample("me", "p", True, False, False, "", "ON", "p", "ON", 0, 7, 0.3, 60.0)

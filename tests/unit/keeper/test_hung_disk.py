@@ -5,10 +5,11 @@ import logging
 import os
 import threading
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report, service_log
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import checkpoint
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.disk_writer import HUNG_AFTER, DiskWriter
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ReceiverCheckpoint
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import service_log
 
 
 def test_hung_write_is_reported_until_the_newest_one_has_followed():

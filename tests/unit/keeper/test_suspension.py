@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.http_service import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import handover, health_routes
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence_plan import PeerReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.suspension import RESTART_SECONDS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.http_service import Request
 
 from .test_loop import ME, OTHER, TICK, VIP
 from .test_port_lease import keeper

@@ -12,13 +12,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import answers, settings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.backup_hosts import BackupHost
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.backups import fetch_catalogue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 
 from .config_samples import cluster_file, manager_file
 

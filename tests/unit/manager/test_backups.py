@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import coerce, http_service
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import coerce
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import answers
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import catalogue as backup_catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -36,6 +36,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui impor
     severity,
     terminal,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 
 from tests.unit.backup.world import World, schedule
 from tests.unit.ports import reserve_port

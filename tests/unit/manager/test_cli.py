@@ -15,11 +15,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service, manager
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import cli, severity, terminal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import http as service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import OPERATIONS
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import http as service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import routes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -11,12 +11,12 @@ import socket
 import time
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import openssl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config, request_log
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.access import Https
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import certificate, cli, http
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui.client import Client
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.programs import openssl
 
 from .test_http import TOKEN, Running
 from .ui_samples import FakeApi

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import Snapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config, groups
@@ -21,6 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, NoAnswer
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import render
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import Cluster

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure, Report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config, policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import read_records
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import read_records
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import state_disk
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline

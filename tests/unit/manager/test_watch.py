@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused, Report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import api, auto_repair, service, watch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.auto_repair import HOST_GRACE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Config, Hook

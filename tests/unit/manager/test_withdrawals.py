@@ -12,8 +12,8 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.durable_file import DurableFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.durable_file import DurableFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import hook_template, recover, withdrawals
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status

@@ -16,10 +16,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import events, relay_scanner, relay_verifier
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     config,

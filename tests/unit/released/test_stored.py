@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import (
     files,
@@ -23,6 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.repo
     metrics,
     page,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import config as keeper
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config as manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History

@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.relay_log_report import RelayLogReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.checkpoint_plan import (
     INTERVAL,
     PrimarySample,
     Tracker,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.relay_log_report import RelayLogReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, Contact, ReceiverCheckpoint
 
 from .mysqld import RUNNING, Channel, Server, gtid_set

@@ -8,8 +8,8 @@ import dataclasses
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.relay_log_report import RelayLogReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.relay_log_report import RelayLogReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowledgers import DumpThread
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     OFF,

@@ -18,10 +18,10 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import facts as clone_facts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import state_disk
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     compare,

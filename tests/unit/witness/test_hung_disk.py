@@ -4,7 +4,7 @@
 import threading
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import orders

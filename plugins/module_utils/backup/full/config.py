@@ -9,9 +9,9 @@ import re
 from typing import Any, Mapping
 
 from ...clone.copy import Throttle
-from ...config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
+from ...services.config_file import MEMBER_OPTIONAL, Document, Kind, read_private
 from ..file_codec import read_key
 from ..manifest import CLONE, METHODS
 from .backup_job import Timeouts

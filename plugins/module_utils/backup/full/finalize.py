@@ -15,7 +15,7 @@ import re
 import shutil
 from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
-from ... import durable_file
+from ...files import durable_file
 from .. import packing
 from ..file_codec import FRAME, FileCodec, Writer, name_suffixes
 from ..manifest import MANIFEST, METHODS, File

@@ -15,13 +15,13 @@ import subprocess
 import time
 from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from ... import durable_file
 from ...errors import HaError
-from ...fault_points import reach
+from ...files import durable_file
 from ...gtid import GtidSet
 from ...server.deadline import StallTimeout
 from ...server.read_lock import release_lock
 from ...server.session import Session, get_dialect
+from ...services.fault_points import reach
 from ...units import format_progress, format_size
 from .. import definitions
 from ..definitions import SYSTEM, Definition

@@ -17,11 +17,11 @@ from ...clone.copy import PreparedClone, finish, follow, from_donor, prepare
 from ...clone.facts import read_clone_facts
 from ...clone.progress import Progress
 from ...errors import HaError, defect
-from ...fault_points import reach
 from ...mysql_errors import ER
 from ...server.deadline import StallTimeout
 from ...server.executed import read_executed
 from ...server.session import CloneLogin, Session
+from ...services.fault_points import reach
 from .. import tablespace_keyring
 from ..manifest import SETTINGS, File
 from ..scratch_mysqld import RESTART, ScratchMysqld

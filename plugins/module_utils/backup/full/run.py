@@ -13,15 +13,15 @@ import os
 import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from ... import durable_file
 from ...clone.copy import Throttle
 from ...errors import HaError, directory_error
-from ...fault_points import reach
+from ...files import durable_file
 from ...refusal import Refusal
 from ...server import scheduled_events
 from ...server.session import Login, Session
 from ...server.session_variables import LONGEST_WAIT_TIMEOUT
 from ...server.state import Member
+from ...services.fault_points import reach
 from ...topology.observe import Members
 from .. import background, jobs, manifest, repository_reader, resources, signature
 from ..disk_space import DiskSpace

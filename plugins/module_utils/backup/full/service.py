@@ -15,10 +15,10 @@ import sys
 import time
 from typing import Callable, Iterator, Optional, Sequence
 
-from ... import durable_file
 from ...errors import HaError, os_error
-from ...service_log import log_plain
+from ...files import durable_file
 from ...service_runner import argument_parser, exit_code
+from ...services.service_log import log_plain
 from ...units import format_size
 from .. import schedule
 from ..manifest import Manifest

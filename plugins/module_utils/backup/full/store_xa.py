@@ -8,8 +8,8 @@ import os
 import time
 from typing import Iterable, Optional
 
-from ... import durable_file
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import GtidSet
 from ...server.deadline import Deadline
 from ...server.xa import Prepared

@@ -14,7 +14,7 @@ import threading
 import time
 from typing import Iterator
 
-from ... import durable_file
+from ...files import durable_file
 from ..file_codec import FileCodec, name_suffixes
 
 _EVERY = 0.25

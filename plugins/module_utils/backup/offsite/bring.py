@@ -22,10 +22,11 @@ import tempfile
 import time
 from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
-from ... import durable_file, fault_points
 from ...errors import HaError, directory_error
-from ...service_log import log_plain
+from ...files import durable_file
 from ...service_runner import argument_parser
+from ...services import fault_points
+from ...services.service_log import log_plain
 from ...units import format_free_space, format_size
 from .. import left_offsite, manifest, recalled, repository_reader
 from ..contents import Contents, Recalled

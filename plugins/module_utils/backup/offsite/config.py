@@ -7,7 +7,7 @@ import dataclasses
 import re
 from typing import Any, Mapping
 
-from ...config_file import NUMBER, Document, Kind, read_private
+from ...services.config_file import NUMBER, Document, Kind, read_private
 from ..signature import PUBLIC_KEY
 from .remote import Rclone
 

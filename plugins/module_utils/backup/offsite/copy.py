@@ -17,10 +17,11 @@ import sys
 import time
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from ... import durable_file, fault_points
 from ...errors import HaError, directory_error
-from ...service_log import log_plain
+from ...files import durable_file
 from ...service_runner import argument_parser
+from ...services import fault_points
+from ...services.service_log import log_plain
 from ...units import format_size
 from .. import jobs
 from ..contents import FullBackup

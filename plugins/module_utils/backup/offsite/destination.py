@@ -10,8 +10,9 @@ import shutil
 import time
 from typing import Any, Iterable
 
-from ... import durable_file, fault_points
 from ...errors import HaError
+from ...files import durable_file
+from ...services import fault_points
 from .. import manifest, recalled
 from ..contents import Recalled
 from ..index import Closed

@@ -10,8 +10,9 @@ import os
 import re
 from typing import Callable, Iterable, Iterator, Mapping, Sequence
 
-from ... import durable_file, fault_points
 from ...errors import HaError
+from ...files import durable_file
+from ...services import fault_points
 from ..workers import Meter
 from . import names
 from .plan import batches

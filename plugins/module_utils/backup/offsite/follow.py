@@ -15,10 +15,10 @@ import threading
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from ... import durable_file
 from ...errors import HaError
-from ...service_log import log_plain
+from ...files import durable_file
 from ...service_runner import argument_parser, exit_code
+from ...services.service_log import log_plain
 from ..names import binlog_sort_key
 from ..repository import Repository
 from ..repository_reader import STATUS, parse_status

@@ -16,7 +16,7 @@ import pwd
 from typing import Optional, Sequence
 
 from ...errors import HaError
-from ...service_log import log_plain
+from ...services.service_log import log_plain
 from ..custody import OwnershipTransfer
 from ..repository import IDENTITY, OFFSITE, STREAM
 from ..repository_reader import STATUS

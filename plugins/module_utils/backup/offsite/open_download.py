@@ -11,8 +11,9 @@ import os
 import shutil
 from typing import Any, Iterable, Optional
 
-from ... import durable_file, fault_points
 from ...errors import HaError
+from ...files import durable_file
+from ...services import fault_points
 from ..contents import Status
 from ..file_codec import ENC, FRAME
 from ..names import binlog_sort_key

@@ -14,9 +14,9 @@ import os
 import shutil
 from typing import Any, BinaryIO, Callable, Iterator, Mapping, Optional
 
-from ... import fault_points
 from ...errors import HaError
 from ...gtid import GtidSet
+from ...services import fault_points
 from ..file_codec import ENC
 from . import increments
 from .increments import Increment, Prefix

@@ -20,7 +20,7 @@ import json
 import os
 from typing import Any, Callable, Iterable, Iterator, Mapping
 
-from ... import durable_file
+from ...files import durable_file
 from ..repository import OFFSITE, Repository
 from ..repository_reader import STATUS
 from . import names

@@ -14,7 +14,7 @@ import os
 import tempfile
 from typing import Any, Mapping, Optional, Sequence
 
-from ... import durable_file
+from ...files import durable_file
 from .. import manifest, repository_reader, signature
 from ..catalogue import catalogue
 from ..contents import FullBackup

@@ -12,10 +12,10 @@ import os
 import shutil
 from typing import Any, Optional, Sequence
 
-from ... import durable_file
 from ...errors import HaError
-from ...service_log import log_plain
+from ...files import durable_file
 from ...service_runner import argument_parser
+from ...services.service_log import log_plain
 from .. import jobs
 from ..disk_space import DiskSpace
 from ..repository import OFFSITE, Repository

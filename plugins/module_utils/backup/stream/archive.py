@@ -14,10 +14,11 @@ import time
 from concurrent import futures
 from typing import Iterator, Optional, Union
 
-from ... import durable_file, fault_points
 from ...binlog.events import GtidEvent
 from ...errors import HaError, os_error
+from ...files import durable_file
 from ...gtid import EMPTY, GtidSet
+from ...services import fault_points
 from .. import file_codec, index, index_file
 from ..file_codec import PLAIN, FileCodec
 from ..index import Closed, Entry, Epoch, Timeline

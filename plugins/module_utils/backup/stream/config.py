@@ -6,9 +6,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping
 
-from ...config_file import Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
+from ...services.config_file import Document, Kind, read_private
 from ..file_codec import FileCodec, read_key
 from . import mysqlbinlog_engine, native_engine
 

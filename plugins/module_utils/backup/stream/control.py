@@ -7,8 +7,9 @@ import os
 import time
 from typing import Any, Callable, Mapping
 
-from ... import commands, durable_file
 from ...errors import HaError
+from ...files import durable_file
+from ...programs import commands
 from ...server.deadline import Deadline
 from ..repository import Repository
 from .archive import STATUS

@@ -12,9 +12,9 @@ import subprocess
 import time
 from typing import Any, Mapping, Optional, Sequence
 
-from ... import commands
 from ...errors import HaError
 from ...mysql_errors import ER
+from ...programs import commands
 from ...server import dialect
 from ...server.session import ConnectFailed, Login, Row, StatementFailed
 from ...server.state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, TLS_FAILED, Member

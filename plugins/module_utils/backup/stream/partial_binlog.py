@@ -11,9 +11,9 @@ import hashlib
 import os
 from typing import Iterator, Optional, Union
 
-from ... import durable_file
 from ...binlog.events import MAGIC, GtidEvent
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import GtidSet
 from .. import file_codec
 from ..file_codec import ENC, FileCodec

@@ -10,8 +10,8 @@ import functools
 from typing import Optional, Sequence
 
 from ...errors import HaError
-from ...service_log import log_plain
 from ...service_runner import argument_parser, exit_code, on_stop_signal
+from ...services.service_log import log_plain
 from ..repository import Repository
 from . import config, mysqlbinlog_engine
 from .native_engine import Native

@@ -10,7 +10,7 @@ import os
 import time
 from typing import Optional
 
-from ... import atomic_json
+from ...files import atomic_json
 from .. import signature
 from ..repository import Repository
 from .archive import STATUS, Archive

@@ -13,8 +13,8 @@ import json
 import os
 from typing import Any, Callable, Iterator, Optional
 
-from ... import durable_file
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import EMPTY, GtidSet
 from ...units import format_size
 from .. import file_codec, index, left_offsite

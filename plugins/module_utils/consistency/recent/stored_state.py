@@ -13,9 +13,9 @@ from __future__ import annotations
 import os
 from typing import Any, Collection, Mapping, Optional
 
-from ... import durable_file
 from ...binlog.statement_names import TableName
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import GtidSet
 from .. import state_file
 from ..checkpoint import fingerprint, name_of

@@ -21,9 +21,9 @@ import re
 import string
 from typing import Any, Mapping, Optional
 
-from ... import durable_file
 from ...coerce import real, utc
 from ...errors import HaError, defect
+from ...files import durable_file
 from . import formatting, metrics
 from . import page as report_page
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 from typing import Iterable, Iterator, Optional, Sequence
 
 from ...coerce import mapping, real
-from ...prometheus import Labels, Sample, family
+from ...services.prometheus import Labels, Sample, family
 from ..findings import BY_SEVERITY, PASS
 from .formatting import Fields, entries, passed, severity_rank, table_name
 

@@ -12,7 +12,7 @@ import html
 from typing import Any, Iterable, Sequence
 
 from ...coerce import mapping, real, sequence, utc
-from ...html_frame import escape, icon
+from ...pages.html_frame import escape, icon
 from ...units import format_duration
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE

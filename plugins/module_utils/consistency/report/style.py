@@ -6,7 +6,7 @@ The CSS extends ``html_style.BASE_STYLE``. Each verdict has a shape and a label 
 
 from __future__ import annotations
 
-from ...html_frame import Frame
+from ...pages.html_frame import Frame
 from .. import findings
 
 STYLE = """

@@ -9,10 +9,10 @@ import ssl
 from pathlib import Path
 from typing import Optional
 
-from ... import openssl
 from ...errors import HaError
-from ...http_service import LogFunction, listen_error, resolve
-from ...service_log import ERROR
+from ...programs import openssl
+from ...services.http_service import LogFunction, listen_error, resolve
+from ...services.service_log import ERROR
 from ..access import Https
 
 

@@ -15,7 +15,17 @@ import time
 from typing import Mapping, Optional
 
 from ...errors import HaError
-from ...http_service import READ_S, BoundedServer, Listeners, LogFunction, Reply, Request, Site, listen_error, resolve
+from ...services.http_service import (
+    READ_S,
+    BoundedServer,
+    Listeners,
+    LogFunction,
+    Reply,
+    Request,
+    Site,
+    listen_error,
+    resolve,
+)
 from ..access import Https
 from ..api import Api
 from ..request_log import RequestLog

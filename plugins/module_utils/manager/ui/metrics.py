@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, Iterable, Iterator, Optional, Sequence
 
 from ...coerce import mapping, real
-from ...prometheus import Labels, Sample, family
+from ...services.prometheus import Labels, Sample, family
 from .. import readiness
 from ..verdict import VERDICTS
 from . import backup_status, member_status, offsite_rpo, severity

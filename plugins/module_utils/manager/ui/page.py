@@ -13,7 +13,7 @@ import string
 from typing import Iterable, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
-from ...html_frame import escape, icon
+from ...pages.html_frame import escape, icon
 from ...units import format_duration, format_milliseconds
 from . import formatting, lag_status, member_status, severity, timeline
 from .style import FRAME

@@ -15,11 +15,11 @@ import urllib.parse
 import uuid
 from typing import Any, Callable, ContextManager, Mapping, NoReturn, Optional, Sequence
 
-from ... import http_service
 from ...coerce import mapping, real
 from ...errors import HaError
-from ...http_service import Reply, Request, as_json, identify_token
-from ...prometheus import CONTENT_TYPE
+from ...services import http_service
+from ...services.http_service import Reply, Request, as_json, identify_token
+from ...services.prometheus import CONTENT_TYPE
 from ..access import SHARED_TOKEN
 from ..api import Api
 from ..request_log import RequestLog, RequestRecord

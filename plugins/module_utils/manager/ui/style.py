@@ -6,7 +6,7 @@ The CSS extends ``html_style.BASE_STYLE``. Each state has a shape and a label as
 
 from __future__ import annotations
 
-from ...html_frame import Frame
+from ...pages.html_frame import Frame
 
 STYLE = """
 main{max-width:1320px}

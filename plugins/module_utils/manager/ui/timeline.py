@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
-from ...html_frame import escape, icon
+from ...pages.html_frame import escape, icon
 from ...units import format_duration, format_size
 from . import backup_status, backup_timelines
 from .formatting import age

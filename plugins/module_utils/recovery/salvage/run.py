@@ -11,11 +11,11 @@ import contextlib
 import os
 from typing import Any, Iterator, Sequence
 
-from ... import durable_file
 from ...backup import repository_reader, timeline
 from ...backup.file_codec import FileCodec
 from ...backup.repository import Repository
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import GtidSet
 from ...restore.request import Request
 from .. import summary

@@ -23,9 +23,9 @@ from ...binlog import events
 from ...binlog.events import CHECKSUM_LENGTH, CRC32_RESIDUE, HEADER, HEADER_LENGTH, Kind
 from ...binlog.files import membership
 from ...errors import HaError
-from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.dialect import version_tuple
+from ...services.fault_points import reach
 from . import gtid_length
 from .plan import Piece, Salvage
 

@@ -10,13 +10,13 @@ import json
 import os
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
-from ... import durable_file
 from ...backup import file_codec
 from ...binlog.files import membership
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...consistency.tables import INNODB, SYSTEM
 from ...errors import HaError
+from ...files import durable_file
 from ...gtid import GtidSet
 from ..object_names import shown
 from ..search import archived_files

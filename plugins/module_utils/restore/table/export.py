@@ -10,10 +10,10 @@ import os
 import re
 from typing import Callable, NamedTuple
 
-from ... import durable_file
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError, os_error
+from ...files import durable_file
 from ...server.session import Session
 from . import statements
 from .checkpoints import TransferCheckpoint

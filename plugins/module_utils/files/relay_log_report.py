@@ -13,9 +13,9 @@ import json
 import os
 from typing import Optional
 
+from ..errors import HaError
+from ..gtid import EMPTY, GtidSet
 from . import durable_file
-from .errors import HaError
-from .gtid import EMPTY, GtidSet
 
 DIRECTORY = "/var/lib/lossless-mysql-ha/received"
 NAME = "relay-logs.json"

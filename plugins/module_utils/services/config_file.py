@@ -13,7 +13,7 @@ import stat
 from pathlib import Path
 from typing import Any, Mapping, Sequence, Union
 
-from .errors import HaError
+from ..errors import HaError
 
 Kind = Union[type, tuple[type, ...]]
 KeyPath = Sequence[Union[str, int]]

@@ -26,7 +26,7 @@ import time
 from pathlib import Path
 from typing import Any, Callable, Iterator, Mapping, Optional, Protocol
 
-from .errors import HaError
+from ..errors import HaError
 
 POLL_S = 0.2
 """Interval in seconds at which a listener checks for shutdown."""

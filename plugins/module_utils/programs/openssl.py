@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import ssl
 
+from ..errors import HaError
 from . import commands
-from .errors import HaError
 
 
 def run(*arguments: object, stdin: str = "") -> str:

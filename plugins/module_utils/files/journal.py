@@ -26,9 +26,9 @@ import time
 import uuid
 from typing import Any, Mapping, Optional
 
+from ..errors import HaError, defect
 from . import durable_file
 from .durable_file import DurableFile
-from .errors import HaError, defect
 
 BEGIN = "begin"
 END = "end"
