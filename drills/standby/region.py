@@ -75,6 +75,9 @@ def moves(stage: Stage) -> Iterator[Check]:
         yield region.whole(site)
         standby = region.sites.managers[site.manager_host].status()["standby"]
         yield expect("rpo", standby["city"] != site.name and standby["rpo_s"] is not None, str(standby))
+    region.sites.ready()
+    yield from _fail_over(region, region.home, writers[region.home])
+    yield region.whole(region.home)
     yield stage.check_rows(stage.servers.primary())
 
 
@@ -100,7 +103,9 @@ def loss(stage: Stage, *, fault: str) -> Iterator[Check]:
     yield expect(
         "archive", hosts.sql(new, f"SELECT 1 FROM lossless_drill.ledger WHERE id = {archived}"), f"row {archived}"
     )
-    yield from _fail_over(region, new, writer)
+    yield from _fail_over(region, far, writer)
+    if fault == "city_lost":
+        hosts.run(far.application_host, "systemctl", "start", "--wait", "lossless-mysql-ha-full@clone.service")
     yield from _come_back(region, old, fault)
     late = [line for line in commits_since(writer, done.began) if line["server_uuid"] == old_uuid]
     yield expect("one_route", not late, f"{len(late)} commits of the clients in {far.name} went to {old}")
@@ -112,8 +117,9 @@ def loss(stage: Stage, *, fault: str) -> Iterator[Check]:
     yield region.whole(far)
 
 
-def _fail_over(region: Region, primary: str, writer: Writer) -> Iterator[Check]:
-    stage, others = region.stage, [name for name in region.far.members if name != primary]
+def _fail_over(region: Region, site: Site, writer: Writer) -> Iterator[Check]:
+    stage, primary = region.stage, region.stage.primary_among(site.members)
+    others = [name for name in site.members if name != primary]
     began = time.time()
     stage.hosts.inject(primary, "host_gone")
     pause, successor = longest_pause(writer, began), stage.primary_among(others)
