@@ -13,6 +13,16 @@ argument_specs:
   status:
     short_description: Show the cluster status
     options: {}
+  support_bundle:
+    short_description: Collect the status, settings and logs of all hosts
+    options: {}
+  uninstall:
+    short_description: Remove the collection, and keep MySQL and its data
+    options:
+      mysql_ha_uninstall:
+        description: The name of the cluster, to confirm
+        type: str
+        required: true
   validate:
     short_description: Check the inventory without contacting a host
     options: {}

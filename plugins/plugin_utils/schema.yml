@@ -857,6 +857,15 @@ variables:
       type: home_path
       default: /var/lib/lossless-mysql-ha/journal
       description: Failover journals on control and manager hosts. Must survive a reboot.
+    mysql_ha_support_since:
+      type: whole_seconds
+      range: [1, 31536000]
+      default: 86400
+      description: For how long back a [support bundle](support-bundle.md) has the logs of the services.
+    mysql_ha_uninstall:
+      type: text
+      one_run: true
+      description: The name of the cluster, which confirms [`uninstall`](uninstall.md).
     mysql_ha_report_directory:
       type: path
       shown_default: "`reports` below the current directory"
@@ -936,6 +945,14 @@ playbooks:
       mysql_ha_restart_primary: Allow a restart of the primary?
   status:
     description: Show the cluster status
+  support_bundle:
+    description: Collect the status, settings and logs of all hosts
+  uninstall:
+    description: Remove the collection, and keep MySQL and its data
+    guarded: true
+    required: [mysql_ha_uninstall]
+    survey:
+      mysql_ha_uninstall: The name of the cluster, to confirm
   validate:
     description: Check the inventory without contacting a host
   layout:

@@ -84,6 +84,9 @@ def test_workflow_and_rulebook_jobs(tower):
         tower.launch("last_server", mysql_ha_survivor=tower.names[1], mysql_ha_decided_by="the test")
     with pytest.raises(AssertionError, match="Name the city"):
         tower.launch("rejoin_city", mysql_ha_returning_city="Oslo")
+    tower.launch("support_bundle")
+    with pytest.raises(AssertionError, match="Move the clients first"):
+        tower.launch("uninstall", mysql_ha_uninstall="another")
     tower.launch("consistency", mysql_ha_consistency_include="lossless_drill.account, lossless_drill.ledger")
 
 

@@ -428,6 +428,19 @@ def last_server(stage):
 
 
 @case
+def support_bundle(stage):
+    done = stage.attempt("support_bundle")
+    assert not done.status and "could not be read: none" in done.output
+
+
+@case
+def uninstall(stage):
+    """``test_uninstall.py`` runs it to its end."""
+    done = stage.attempt("uninstall", "--check", mysql_ha_uninstall="lab")
+    assert not done.status and "disable semi-sync" in done.output
+
+
+@case
 def migrate_back(stage):
     done = stage.attempt("migrate_back")
     assert done.status and "Use the inventory of migrate_in" in done.output

@@ -74,6 +74,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "startup": frozenset({"base", "server", "durable_file"}),
     "housekeeping": _READING | {"config_file", "atomic_json", "durable_file", "startup", "binlog", "host"},
     "certificates": _READING | {"config_file", "durable_file"} | _HOUSEKEEPING,
+    "installation": _READING | {"config_file", "durable_file"} | _HOUSEKEEPING,
     "flow_control": frozenset({"base", "server", "atomic_json"}),
     "drain": frozenset({"base", "server"}),
     "clone": _READING | {"durable_file"},
@@ -534,7 +535,7 @@ def test_architecture_page_lists_the_allowed_imports() -> None:
 def with_allowed_imports(page: str) -> str:
     """Return the page with each package's allowed imports, except ``base`` and those that the others imply."""
 
-    existing = {path.stem for path in (CHECKOUT / "plugins" / "module_utils").iterdir()}
+    existing = {path.stem for each in ("", *SHARED) for path in (CHECKOUT / "plugins/module_utils" / each).iterdir()}
 
     def row(match: re.Match[str]) -> str:
         name, contents = match.groups()

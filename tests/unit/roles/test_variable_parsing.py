@@ -68,6 +68,8 @@ SAMPLES: dict[str, Any] = {
     "mysql_ha_to_city": "New York",
     "mysql_ha_returning_city": "New York",
     "mysql_ha_lost_host_timeout": 9,
+    "mysql_ha_support_since": 3600,
+    "mysql_ha_uninstall": "ledger",
     "mysql_ha_survivor": "db2",
     "mysql_ha_use_archives": False,
     "mysql_ha_decided_by": "First Last, ticket 4712",

@@ -17,6 +17,7 @@ REFUSED = {
         "promote_standby": "recover_cluster",
         "last_server": "recover_cluster",
         "rejoin_city": "recover_cluster",
+        "uninstall": "dissolve_cluster",
         "haproxy": "router",
         "dissolve_cluster": "site",
     },

@@ -1,0 +1,90 @@
+---
+# Removes the collection, and leaves a primary with asynchronous replicas and all data (docs/uninstall.md).
+#   -e mysql_ha_uninstall=CLUSTER
+- name: Load the inventory variables, and check the topology
+  hosts: all
+  gather_facts: false
+  any_errors_fatal: true
+  pre_tasks:
+    - name: Check the input
+      ansible.builtin.import_tasks: tasks/check_input.yml
+      vars:
+        checked_playbook: uninstall
+  tasks:
+    - name: Require semi-sync
+      ansible.builtin.import_tasks: tasks/require_topology.yml
+      vars:
+        required_topology: semi_sync
+        required_instead: Run the playbook lossless.mysql_ha.dissolve_cluster first.
+
+- name: Remove the collection
+  hosts: &every_host >-
+    {{ query('lossless.mysql_ha.hosts', 'database', 'control', 'application', 'manager', 'haproxy', 'witness', 'backup', optional=true) }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    uninstall_hosts: *every_host
+    uninstall_servers: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
+    uninstall_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster', host=uninstall_servers | first) }}"
+  tasks:
+    - name: Require the name of the cluster, and every host
+      ansible.builtin.assert:
+        that:
+          - lookup('lossless.mysql_ha.value', 'mysql_ha_uninstall') == uninstall_cluster
+          - uninstall_hosts | difference(ansible_play_hosts) | length == 0
+        fail_msg: >-
+          This ends failover, RPO 0, backups, the VIP and HAProxy. Move the clients first, and then run it without --limit and with
+          -e mysql_ha_uninstall={{ uninstall_cluster }}. Nothing was changed.
+        quiet: true
+      run_once: true
+
+    - name: Find what is installed
+      lossless.mysql_ha.mysql_uninstall:
+        cluster: "{{ uninstall_cluster }}"
+        state: absent
+      check_mode: true
+      changed_when: false
+      register: uninstall_found
+
+    - name: Require one primary
+      ansible.builtin.assert:
+        that: uninstall_roles.count('primary') == 1 or uninstall_roles is not any
+        fail_msg: >-
+          {{ uninstall_roles.count('primary') }} servers are writable. Repair the cluster first: see the playbook
+          lossless.mysql_ha.status. Nothing was changed.
+        quiet: true
+      vars:
+        uninstall_roles: "{{ uninstall_servers | map('extract', hostvars, ['uninstall_found', 'role']) | list }}"
+      run_once: true
+
+    - name: Show the steps
+      ansible.builtin.debug:
+        msg: "{{ uninstall_found.steps or 'Nothing is installed.' }}"
+
+    - name: Remove the managers, which would fail over
+      lossless.mysql_ha.mysql_uninstall:
+        cluster: "{{ uninstall_cluster }}"
+        state: unmanaged
+
+    - name: Disable semi-sync, before a witness stops
+      lossless.mysql_ha.mysql_uninstall:
+        cluster: "{{ uninstall_cluster }}"
+        state: asynchronous
+      when: uninstall_found.role == 'primary'
+
+    - name: Release the packages
+      lossless.mysql_ha.mysql_host_holds:
+        state: absent
+
+    - name: Remove everything from the other hosts
+      lossless.mysql_ha.mysql_uninstall:
+        cluster: "{{ uninstall_cluster }}"
+        state: absent
+      when: uninstall_found.role != 'primary'
+
+    - name: Remove everything from the primary
+      lossless.mysql_ha.mysql_uninstall:
+        cluster: "{{ uninstall_cluster }}"
+        state: absent
+      when: uninstall_found.role == 'primary'
