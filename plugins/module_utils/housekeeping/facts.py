@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Read what the audit judges. The sessions are those of the host's root user."""
+"""Read the facts that the audit judges, from the local server and its host. The sessions log in as root."""
 
 from __future__ import annotations
 
@@ -57,19 +57,22 @@ class Disk(NamedTuple):
 
 
 def directories(session: Session, *, within: float = WITHIN) -> list[str]:
-    """Return those of the server's data, binlog and relay log."""
+    """Return the directories of the server's data, binlog and relay log."""
     return [os.path.dirname(path) for path in session.one(_PATHS, within=within).values() if path]
 
 
 def unreadable_paths(session: Session) -> list[str]:
-    """Return those that ``disks`` and ``certificates`` must leave out. The unit does not see /home."""
+    """Return the server's directories and certificate files that this process cannot read.
+
+    ``disks`` and ``certificates`` leave them out. The service's systemd unit hides /home, for example.
+    """
     files = filter(None, session.one(_CHAINS, within=WITHIN).values())
     unseen = {path for path in directories(session) if not disks([path])}
     return sorted(unseen.union(path for path in files if not os.access(path, os.R_OK)))
 
 
 def disks(paths: Iterable[str]) -> list[Disk]:
-    """Return one entry for each file system."""
+    """Return the free space of each file system that holds one of the paths. Unreadable paths are skipped."""
     found: dict[int, Disk] = {}
     for path in paths:
         with contextlib.suppress(OSError, ZeroDivisionError):
@@ -79,7 +82,10 @@ def disks(paths: Iterable[str]) -> list[Disk]:
 
 
 def certificates(session: Session) -> dict[str, float]:
-    """Return the expiry of the certificate that mysqld has loaded, and the earliest among its CAs."""
+    """Return the expiry times of the certificate that mysqld has loaded, and of its CA that expires first.
+
+    The keys are "server" and ``CA``, and the values are Unix times. A key is missing if no such certificate was read.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     for path in filter(None, session.one(_CHAINS, within=WITHIN).values()):
         with contextlib.suppress(OSError):
@@ -118,7 +124,11 @@ def events_without_scheduler(session: Session) -> list[str]:
 
 
 def replaced_parents(session: Session, *, within: float) -> list[str]:
-    """Return the tables with cascading children that were written with REPLACE, on a release where that diverges."""
+    """Return the parent tables of cascading foreign keys that a REPLACE statement has written in the last day.
+
+    Only a server with ``innodb_native_foreign_keys=OFF`` is checked, because there such a statement can make the
+    replicas diverge.
+    """
     matches = ((row["s"], _REPLACED.search(row["text"])) for row in session.query(_REPLACES, within=WITHIN))
     replaced = {(name[1], name[2]) if name[2] else (default, name[1]) for default, name in matches if name}
     parents = session.query(_PARENTS, within=within) if replaced else []

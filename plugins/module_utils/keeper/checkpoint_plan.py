@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The next receiver checkpoint, from the last one and a sample of the local server. Pure.
+"""Compute the next receiver checkpoint from the last one and a sample of the local server. Pure.
 
-A replica that may have lost transactions is marked. The mark gets a *bound* from a live primary: a GTID set with all
-that the replica can have acknowledged before. It ends when the replica has received that set.
+A replica may lose transactions that it has acknowledged, for example when its relay log is damaged. Its checkpoint is
+then marked: the field ``forgotten`` holds the reason, and is otherwise empty. Next, a live primary supplies a *bound*:
+a GTID set that contains every transaction that the replica can have acknowledged before the loss. The mark is cleared
+when the replica has received that set.
 """
 
 from __future__ import annotations
@@ -32,14 +34,21 @@ class PrimarySample:
 
 
 class Tracker:
-    """``checkpoint``: the newest one; at first the stored one, or None."""
+    """Tracks whether the local replica may have lost acknowledged transactions, and when it has them again.
+
+    ``checkpoint`` is the newest checkpoint. Until the first sample, it is the one that was stored on disk, or None.
+    """
 
     def __init__(self, checkpoint: Optional[ReceiverCheckpoint]) -> None:
         self.checkpoint = checkpoint
         self._first_of_primary: Optional[PrimarySample] = None
 
     def primary_to_ask(self, term: TermRow) -> Optional[Member]:
-        """Return the member to sample for ``record_primary``, if a bound is needed. The local record may be old."""
+        """Return the member to sample for ``record_primary``, or None unless a marked checkpoint still needs a bound.
+
+        The local membership record may be outdated, so the source of a connected receiver is preferred to the primary
+        that the record names. A witness is never returned.
+        """
         last = self.checkpoint
         if last is None or not last.forgotten or last.bound:
             return None
@@ -49,10 +58,10 @@ class Tracker:
     def record(
         self, sample: ReceiverCheckpoint, report: Optional[RelayLogReport], *, is_primary: bool
     ) -> ReceiverCheckpoint:
-        """Compare a sample with the last checkpoint, and return the new one.
+        """Compare a sample of the local server with the last checkpoint, and return the new checkpoint.
 
-        :param report: that of the pre-start check, if there is one.
-        :param is_primary: the server is writable, and its newest membership record names it.
+        :param report: the pre-start check's report on the relay logs, if there is one.
+        :param is_primary: the server is writable, and its newest membership record names it as the primary.
         """
         last = self.checkpoint if self.checkpoint and self.checkpoint.server_uuid == sample.server_uuid else None
         if is_primary:
@@ -69,10 +78,13 @@ class Tracker:
         return self.checkpoint
 
     def record_primary(self, primary: PrimarySample) -> None:
-        """Set the bound once the primary has committed a heartbeat that it began after the loss.
+        """Take a sample of the primary, and set the bound once it has committed a heartbeat that began after the loss.
 
-        That heartbeat follows in the binlog whatever the replica had acknowledged, and shows that no other server had
-        been promoted. The next one after the first sample may have begun earlier, so it takes two.
+        In the binlog, that heartbeat comes after every transaction that the replica had acknowledged. Its commit also
+        shows that no other server had been promoted.
+
+        The first sample is taken after the loss, but the heartbeat that follows it may already have been in progress.
+        Only the second heartbeat is certain to have begun later, so the sequence number must advance by two.
         """
         first = self._first_of_primary
         if first is None or (first.server_uuid, first.term) != (primary.server_uuid, primary.term):
@@ -105,7 +117,11 @@ def _find_loss_at_start(last: ReceiverCheckpoint, sample: ReceiverCheckpoint, re
 
 
 def _last_contact(last: ReceiverCheckpoint, sample: ReceiverCheckpoint, report: Optional[RelayLogReport]) -> Contact:
-    """Return the sample's contact or, until a transaction arrives, that from before the restart."""
+    """Return the receiver's last contact with its source.
+
+    A restart clears the receiver's timestamps. Until a transaction arrives, the contact is therefore carried over from
+    the last checkpoint, unless the source has changed or the keeper did not watch until mysqld stopped.
+    """
     now, before = sample.contact, last.contact
     if now.last_queued_at or not before.last_queued_at or now.source_uuid != before.source_uuid:
         return now

@@ -22,7 +22,14 @@ from .model import STARTED, Checkpoint, HostState, Order
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """``overwritten``: the hosts whose data is replaced. ``wiped``: those and all others that are not cloned yet."""
+    """The plan of one run of a cluster restore.
+
+    :param checkpoint: the progress record with which the restore starts or continues.
+    :param resumed: the run continues an earlier restore.
+    :param overwritten: the hosts whose data is replaced, which the operator must confirm.
+    :param wiped: the names of the hosts to wipe: every host that is not yet a finished clone of this restore, or all
+        hosts if surviving logs have extended the archive.
+    """
 
     checkpoint: Checkpoint
     resumed: bool
@@ -39,9 +46,20 @@ def decide(
     now: float,
     extended: bool = False,
 ) -> Plan:
-    """Return the plan. ``objections`` decides whether it may run.
+    """Decide whether to start or resume a restore, and which hosts to wipe. ``objections`` decides whether it may run.
 
-    :param previous: the checkpoint of the last restore of this cluster.
+    Four names refer to checkpoints:
+
+    * ``previous`` is the stored checkpoint of this cluster's last restore, in any phase.
+    * ``unfinished`` is ``previous`` if that restore has not seeded the members yet, and otherwise None. A host that it
+      has prepared, and that has only restored transactions, does not count as a host with data.
+    * ``checkpoint`` goes into the plan: ``previous`` if the restore is resumed, and otherwise a new one. A host that is
+      already a finished clone for it is not wiped, unless ``extended`` is set.
+    * ``known`` supplies what was recorded about the old servers: their UUIDs, term, revision and disabled events. It is
+      ``unfinished`` if there is one, even when a new restore starts, and otherwise ``checkpoint``.
+
+    A resumed restore that has already seeded the members keeps its checkpoint, and wipes nothing.
+
     :param run_id: the ID for a new restore.
     :param extended: surviving logs add to the archive, so what an unfinished restore has cloned is outdated.
     """

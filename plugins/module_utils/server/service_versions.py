@@ -1,5 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Find services of another version by their connections, which show what runs, not what is installed."""
+"""Find running services whose version differs from this code's.
+
+The version is read from each service's MySQL connections, because they show what runs, not what is installed. There are
+two kinds of connection, one for each half of the query ``_SERVICES``:
+
+* A ``Session`` sends its version as a connection attribute.
+* A ``MysqlCliSession`` runs the ``mysql`` client, which cannot send that attribute. It follows every statement with the
+  end marker ``SELECT '<version>' AS end_<16 hex digits>``, which performance_schema then shows as the connection's
+  latest statement. One regular expression recognizes the marker, and another extracts the quoted version.
+
+A connection of either kind that states no version belongs to release 0.1.0.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +21,7 @@ from ..version import VERSION
 from .pool import Pool
 from .session import PROGRAM, VERSION_ATTRIBUTE
 
-# 0.1.0 sends no version. The server marks attributes that it had to cut. The second part finds a MysqlCliSession.
+# The server adds _truncated if it had to cut a connection's attributes. The version may be lost then, so skip it.
 _SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
         COALESCE(MAX(IF(a.ATTR_NAME = '{VERSION_ATTRIBUTE}', a.ATTR_VALUE, NULL)), '0.1.0') AS version
     FROM performance_schema.session_connect_attrs a JOIN performance_schema.threads t USING (PROCESSLIST_ID)
@@ -23,7 +34,10 @@ _SERVICES = f"""SELECT MAX(t.PROCESSLIST_HOST) AS host,
 
 
 def warnings(pool: Pool, servers: Iterable[str], *, within: float) -> list[str]:
-    """Name the hosts from which another version than the caller's is connected to these servers."""
+    """Return warnings about services of another version that are connected to these servers.
+
+    One warning names the hosts of all such services. Each server that cannot report the versions adds another.
+    """
     names, found = {each.host: each.name for each in pool.members}, set()
     answers = pool.on_each(list(servers), lambda session: session.query(_SERVICES, within=within), within=within)
     for server, rows in answers.items():
