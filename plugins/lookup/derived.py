@@ -52,7 +52,7 @@ _DECIDE_NAMES = re.compile(
 
 
 class LookupModule(LookupBase):
-    """Each term names a method."""
+    """The lookup: each term names a method of this class, whose result is returned."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[Any]:
         self._variables, self._hostvars = variables, variables.get("hostvars", {})
@@ -78,17 +78,20 @@ class LookupModule(LookupBase):
         return dataclasses.asdict(derive(self._value("mysql_ha_failure_timeout")))
 
     def heartbeat_period(self) -> float:
-        """That of the role replication, for every other task that connects a replica."""
+        """Return the heartbeat period of the role replication, for every other task that connects a replica."""
         name = "replication_heartbeat_period"
         return float(self._value(name) if name in self._variables else self.detection()["heartbeat"])
 
     def buffer_pool_size(self) -> str:
-        """Ansible validates this default before the role has gathered the facts."""
+        """Return the default buffer pool size: a fraction of the host's memory, and at least 128 MB.
+
+        The facts may be missing, because Ansible validates this default before the role has gathered them.
+        """
         memory = int(self._variables.get("ansible_facts", {}).get("memtotal_mb", 0))
         return f"{max(int(memory * self._value('server_memory_fraction')), 128)}M"
 
     def renewal_policy(self) -> dict[str, Any]:
-        """A host checks at least six times while its certificate is due."""
+        """Return the settings of certificate renewal. A host checks at least six times while its certificate is due."""
         days, before = (
             float(self._templar.template(self._variables[name]))
             for name in ("__server_renewal_days", "__server_renewal_before")
@@ -102,7 +105,7 @@ class LookupModule(LookupBase):
         }
 
     def manager_cluster(self) -> dict[str, Any]:
-        """The inventory's cluster as the manager monitors it."""
+        """Return the manager's configuration of the inventory's cluster."""
         defaults = self._value("manager_cluster_defaults")
         lowers_k = self._value("mysql_ha_lower_k") == "to_remaining"
         witnesses = [dict(each, witness=True) for each in self._query("members", witnesses=True)]
@@ -131,7 +134,10 @@ class LookupModule(LookupBase):
         return find_mysql_collection()
 
     def plain_numbers(self) -> list[dict[str, Any]]:
-        """The role variables that the inventory gives with a unit, converted. Their roles report invalid ones."""
+        """Return the role variables that the inventory gives with a unit, each converted to a plain number.
+
+        Invalid values are skipped, because their roles report them.
+        """
         found = []
         for host in self._variables["ansible_play_hosts_all"]:
             for name in sorted(schema.ROLE_NUMBERS.intersection(self._hostvars.raw_get(host))):
@@ -145,7 +151,11 @@ class LookupModule(LookupBase):
         return [name for name in self._value("server_settings") if is_protected(str(name))]
 
     def server_ids(self) -> dict[str, int]:
-        """The default is the IPv4 address as a number, which is stable when the inventory changes; otherwise 0."""
+        """Return the server ID of each database and witness host.
+
+        The default is the host's IPv4 address as a number, which is stable when the inventory changes. It is 0 for a
+        host whose address is not an IPv4 address.
+        """
         ids = {}
         for host in [*self._value("server_hosts"), *self._hosts("witness")]:
             address = self._value("mysql_ha_address", host)
@@ -155,7 +165,11 @@ class LookupModule(LookupBase):
         return ids
 
     def server_accounts(self) -> list[dict[str, str]]:
-        """An optional duty has an account if it has a password. Replication and recovery have one for each member."""
+        """Return the user name and duty of each account that the collection needs.
+
+        An optional duty has an account only if it has a password. Replication and recovery have one account for each
+        member.
+        """
         duties = ["admin", "manager", "monitor", "reconcile", "keeper", "clone", "stream", "backup", "replication"]
         duties += ["group", "router", "recovery"] if self._value("server_innodb_cluster") else []
         prefixes = {"replication": self._value("server_replication_user_prefix"), "recovery": RECOVERY_PREFIX}
@@ -168,11 +182,14 @@ class LookupModule(LookupBase):
         return accounts
 
     def user_logins(self) -> list[dict[str, str]]:
-        """The authentication options of each entry of mysql_ha_users."""
+        """Return the authentication options of each entry of mysql_ha_users."""
         return [authentication(user, self._value("server_cluster")) for user in self._value("mysql_ha_users")]
 
     def restart_order(self) -> list[str]:
-        """Replicas come before the primary. A primary that serves applications restarts only on request."""
+        """Return the hosts that need a restart, with the replicas before the primary.
+
+        A primary that serves applications is included only on request.
+        """
         hosts = [host for host in self._variables["ansible_play_hosts"] if "__server_status" in self._hostvars[host]]
         status = {host: self._hostvars[host]["__server_status"] for host in hosts}
         due = [host for host in hosts if status[host]["answers"] and status[host]["restart"]]
@@ -184,12 +201,18 @@ class LookupModule(LookupBase):
         return self._value(name, host) if name in self._hostvars[host] else []
 
     def _listen_addresses(self, host: str) -> list[str]:
-        """HAProxy's addresses, without the default of loopback. Facts are not used: they would vary with --limit."""
+        """Return the addresses on which a host's HAProxy listens, without the default of loopback.
+
+        Facts are not used, because they would vary with --limit.
+        """
         default = [] if host in self._applications else [self._value("mysql_ha_address", host)]
         return self._configured_addresses(host) or default
 
     def haproxy_names(self) -> list[str]:
-        """TLS passes through HAProxy, so clients verify a server's certificate against these names."""
+        """Return the names and addresses by which clients reach HAProxy.
+
+        TLS passes through HAProxy, so clients verify a server's certificate against these names.
+        """
         names = []
         for host in self._hosts("haproxy"):
             names += self._value("mysql_ha_tls_names", host)
@@ -198,7 +221,10 @@ class LookupModule(LookupBase):
         return [name.strip("[]") for name in names if name.strip("[]") not in _WILDCARDS]
 
     def certificate_names(self) -> list[str]:
-        """Those from the inventory, and those that the host reports unless they are another's."""
+        """Return the names for this host's certificate.
+
+        They are the names from the inventory, and the host names from its facts unless those belong to another host.
+        """
         host, facts = self._variables["inventory_hostname"], self._variables["ansible_facts"]
         # Ansible lets a fact override a variable of the inventory.
         if forged := sorted(filter(_DECIDE_NAMES.fullmatch, facts)):
@@ -220,7 +246,10 @@ class LookupModule(LookupBase):
         return [*own[:1], *reported, *own[1:]]
 
     def haproxy_endpoints(self) -> list[dict[str, Any]]:
-        """The drill writes through the HAProxy on its own host, or else through each one that it can reach."""
+        """Return the HAProxy addresses and ports through which the drill writes.
+
+        The drill uses the HAProxy on its own host, or else every HAProxy that it can reach.
+        """
         client, hosts, endpoints = self._value("drill_app_host"), self._hosts("haproxy"), []
         for host in [client] if client in hosts else hosts:
             if host == client:

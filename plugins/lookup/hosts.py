@@ -191,7 +191,10 @@ class LookupModule(LookupBase):
 
 
 def _one_of_each(groups: Mapping[str, list[str]], hosts: list[str]) -> list[str]:
-    """Return one host per combination of groups: reading the variables of thousands takes seconds per play."""
+    """Return one host for each combination of groups, or all hosts if there are few.
+
+    Reading the variables of thousands of hosts would take seconds in every play.
+    """
     if len(hosts) <= SAMPLE_ABOVE:
         return hosts
     groups_by_host: dict[str, list[str]] = {host: [] for host in hosts}

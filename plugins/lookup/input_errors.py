@@ -133,7 +133,7 @@ def _is_of_play(name: str, variables: Mapping[str, Any], own: Mapping[str, Any])
 
 
 class _CachedHostVars(Mapping):
-    """Ansible merges a host's variables anew on every access."""
+    """A cache in front of ``hostvars``, because Ansible merges a host's variables anew on every access."""
 
     def __init__(self, hostvars: Mapping[str, Any]) -> None:
         self._hostvars, self._get = hostvars, functools.cache(hostvars.__getitem__)

@@ -135,7 +135,7 @@ def members(params: Mapping[str, Any]) -> tuple[Member, ...]:
 
 
 def members_with_witnesses(params: Mapping[str, Any]) -> tuple[Member, ...]:
-    """Like ``members``, followed by those of the option ``witnesses``."""
+    """Return the members of the option ``members``, followed by the witnesses of the option ``witnesses``."""
     witnesses = [dict(each, replication_port=each["port"], witness=True) for each in params["witnesses"] or ()]
     return members({"members": params["members"] + witnesses})
 

@@ -163,7 +163,7 @@ def check_role(role: str, variables: Mapping[str, Any], templar: Any, loader: An
 
 
 def _read_servers(hosts: Iterable[Host]) -> list[HostSet]:
-    """Return the sets of those database hosts whose variables can be evaluated."""
+    """Return the certificate set of each database host whose variables can be evaluated."""
     found = []
     for host in hosts:
         with contextlib.suppress(*_UNKNOWN_YET):
@@ -195,7 +195,10 @@ def _choose_use(kind: str, host: Host, databases: Sequence[Host]) -> str:
 
 @contextlib.contextmanager
 def _unless_unknown(errors: list[str]) -> Iterator[None]:
-    """Record an invalid value. Leave one that needs a host's facts to the role, which checks again."""
+    """Add an invalid value's error to ``errors``, and suppress the error of a value that needs a host's facts.
+
+    The role checks such a value again, when it has the facts.
+    """
     try:
         yield
     except _UNKNOWN_YET as error:

@@ -131,7 +131,10 @@ def _list_references(value: Any) -> Iterator[str]:
 
 
 def _find_missed_targets(given: Input, playbook: schema.Entry, typed: set[str], ignored: set[str]) -> Iterator[Finding]:
-    """Find a target without its prefix, and another playbook's variable in its place."""
+    """Yield a finding for each variable that was probably meant to set the playbook's target, but has no effect.
+
+    It is either the target's variable without its prefix, or a variable of another playbook.
+    """
     targets = playbook.get("targets", ())
     for name in sorted(set(map(str, given.run)) - ignored):
         stem = name.removeprefix("mysql_")
@@ -216,7 +219,10 @@ def _find_invalid_values(given: Input, names: set[str]) -> Iterator[Finding]:
 
 
 def _find_unconvertible_units(given: Input) -> Iterator[Finding]:
-    """The playbooks convert a role variable's unit by setting a fact, which an extra variable overrides."""
+    """Yield a finding for each numeric role variable that is given with a unit as an extra variable.
+
+    The playbooks convert a role variable's unit by setting a fact, which an extra variable overrides.
+    """
     for name in sorted(schema.ROLE_NUMBERS.intersection(given.run)):
         read = given.readers[min(given.readers)]
         try:

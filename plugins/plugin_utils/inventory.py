@@ -42,7 +42,10 @@ def names(manager: InventoryManager, pattern: Any) -> list[str]:
 
 
 def require_one_cluster(hosts: Iterable[str], hostvars: Variables) -> None:
-    """:raises AnsibleLookupError: these database hosts belong to several clusters."""
+    """Check that all these database hosts belong to the same cluster.
+
+    :raises AnsibleLookupError: these database hosts belong to several clusters.
+    """
     clusters: dict[str, list[str]] = {}
     for host in hosts:
         clusters.setdefault(host_value("mysql_ha_cluster", hostvars[host], host), []).append(host)

@@ -45,7 +45,10 @@ class _Host:
                 self._report_unevaluated(name, str(error))
 
     def _report_unevaluated(self, name: str, error: str) -> None:
-        """Ansible's own message is not passed on: it may quote a secret."""
+        """Report a variable that cannot be evaluated: as a warning if it needs facts or role defaults, else an error.
+
+        Ansible's own message is not passed on, because it may quote a secret.
+        """
         undefined = re.search(r"'(\w+)' is undefined", error)
         missing = undefined[1] if undefined else ""
         reads_facts = "has no attribute" in error and "ansible_" in repr(self.templar.available_variables[name])
@@ -114,7 +117,10 @@ def _check_cluster(hosts_by_kind: Mapping[str, Sequence[str]], hosts: Mapping[st
 
 
 def _check_standby(members: Sequence[_Host]) -> str:
-    """Either side must be able to run with semi-sync."""
+    """Return what is wrong with the standby city's settings, or "".
+
+    The members in that city, and those outside it, must each be enough to run with semi-sync.
+    """
     first, name = members[0], "mysql_ha_standby_city"
     city, k = first.parse(name), first.parse("mysql_ha_wait_for_replica_count")
     if any(fold(each.parse(name)) != fold(city) for each in members):

@@ -55,7 +55,10 @@ class HostSet:
     refuses_weak: bool = True
 
     def text(self, part: str) -> str:
-        """:raises Unusable: the file cannot be read."""
+        """Return the PEM text of one of the supplied files.
+
+        :raises Unusable: the file cannot be read.
+        """
         text = self.parts[part].text
         if text is None:
             raise Unusable(
@@ -148,7 +151,10 @@ def _explain_chain(own: HostSet, reason: str, chain: Sequence[pem.Details]) -> s
 
 
 def _check_trust(own: HostSet, client: ssl.SSLContext, servers: Sequence[HostSet]) -> Iterator[Finding]:
-    """A server's own faults are left to its check: they must not stop a run on other hosts."""
+    """Yield a finding for each other server whose certificate this host's CA does not verify.
+
+    A server whose own files are faulty is left to its own check: its faults must not stop a run on other hosts.
+    """
     for other in servers if own.uses_ca else ():
         if other.host == own.host or set(other.parts) != {CA, CERT, KEY} or other.parts[CA].text == own.parts[CA].text:
             continue

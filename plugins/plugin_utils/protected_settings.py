@@ -25,6 +25,9 @@ _PROTECTED = {*(each.name for each in (*SETTINGS, SYNC_RELAY_LOG)), *MUST_NOT_PE
 
 
 def is_protected(option: str) -> bool:
-    """mysqld strips or inverts some prefixes: skip-log-bin is log_bin too."""
+    """Return whether ``server_settings`` must not contain this option.
+
+    Prefixes that mysqld strips or inverts are ignored: skip-log-bin also sets log_bin.
+    """
     name = re.sub("^((loose|skip|enable|disable|maximum)_)+", "", option.lower().replace("-", "_"))
     return name in _PROTECTED or bool(re.match("(admin_|clone_)?(ssl|tls)_", name))

@@ -126,7 +126,10 @@ def check_backup(value: Value) -> Iterator[str]:
 
 
 def _check_calendar(origin: KeyPath, expression: str) -> Iterator[str]:
-    """Ask the controller's systemd, if it has one. The host checks again, with the time zones that it knows."""
+    """Yield an error if the controller's systemd rejects a calendar expression. Without systemd, check nothing.
+
+    The time zone is left out: the host checks the expression again, with the time zones that it knows.
+    """
     program = shutil.which("systemd-analyze")
     if not (program and expression):
         return

@@ -63,12 +63,15 @@ def _default_write_port(read: Read) -> int:
 
 
 def _default_acknowledges(read: Read) -> bool:
-    """A delayed replica is asynchronous; every other member is semi-synchronous."""
+    """Return whether a member is semi-synchronous by default, which it is unless it is a delayed replica."""
     return not value_of("mysql_ha_replication_delay", read)
 
 
 def _default_address_bound(read: Read) -> int:
-    """The kernel removes the VIP of a frozen keeper at most two seconds after the lease."""
+    """Return the default time, in milliseconds, within which the VIP leaves a host whose keeper is frozen.
+
+    The kernel removes that VIP at most two seconds after the lease has expired.
+    """
     return round(1000 * (detection.derive(value_of("mysql_ha_failure_timeout", read)).lease + 2))
 
 

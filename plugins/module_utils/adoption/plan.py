@@ -38,7 +38,10 @@ class Group:
 
 @dataclasses.dataclass(frozen=True)
 class Verdict:
-    """``writable``: the primary, if it takes writes now and so must take them again after its restart."""
+    """The result of the adoption check: the obstacles, if any, and the server that must stay writable.
+
+    :param writable: the primary, if it takes writes now and so must take them again after its restart.
+    """
 
     obstacles: tuple[Reason, ...] = ()
     writable: Optional[ServerState] = None

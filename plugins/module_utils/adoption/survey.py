@@ -15,7 +15,7 @@ _PLAIN = ("server_uuid", "server_id", "version", "read_only", "super_read_only",
 
 @dataclasses.dataclass(frozen=True)
 class Survey:
-    """A server.
+    """The facts about one running server that decide whether it can be adopted.
 
     :param is_member: it has a membership record, or is in a replication group.
     :param filters: its binlog filters.
@@ -49,7 +49,7 @@ class Survey:
 
     @classmethod
     def of(cls, name: str, values: Mapping[str, Any]) -> Survey:
-        """Build it from the output of ``as_dict``."""
+        """Build a survey from the output of ``as_dict``."""
         plain, receiver = values["state"], values["state"]["receiver"]
         state = ServerState(
             name,

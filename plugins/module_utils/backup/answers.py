@@ -35,7 +35,10 @@ class CatalogueHandler:
     """Request handler for the catalogue. ``days`` is the PITR window."""
 
     def __init__(self, repository: Repository, token: str, days: float, clock: Callable[[], float] = time.time) -> None:
-        """:raises HaError: ``token_unset``."""
+        """Prepare to serve the repository's catalogue to clients that present the token.
+
+        :raises HaError: ``token_unset``.
+        """
         if not token:
             raise HaError(
                 "token_unset",

@@ -43,7 +43,7 @@ class FullBackup:
 
     @property
     def proven_at(self) -> Optional[float]:
-        """Return when it last passed restore verification; None if it was never tried or the last attempt failed."""
+        """Return when the backup last passed restore verification; None if it was never tried or last failed."""
         last = max((proof for proof in self.proofs if proof.tried), key=lambda proof: proof.at, default=None)
         return last.at if last is not None and last.verdict == PASS else None
 
@@ -116,7 +116,9 @@ class Offsite:
 
 @dataclasses.dataclass(frozen=True)
 class Recalled:
-    """What retention had removed and a download has brought back. It stays at least until the Unix time ``until``.
+    """The backups and binlog files that were downloaded again after retention had removed them.
+
+    They are kept at least until the Unix time ``until``.
 
     :param files: binlog files, as (epoch, name on the source).
     """

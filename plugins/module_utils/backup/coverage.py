@@ -225,7 +225,10 @@ class ArchivedBinlog:
     """The archived binlog of one timeline, and how far it can roll a backup forward."""
 
     def __init__(self, contents: Contents, timeline: int = 0) -> None:
-        """:param timeline: 0 for the current one."""
+        """Compute the history of a timeline, including the part that it inherits from its ancestors.
+
+        :param timeline: the timeline's number; 0 for the current timeline.
+        """
         self._contents = contents
         self.lineage = Lineage(contents)
         self.timeline = timeline or self.lineage.current

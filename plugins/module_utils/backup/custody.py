@@ -186,7 +186,11 @@ class OwnershipTransfer:
             self._set_owner(handle, path, group, mode)
 
     def _set_owner(self, handle: int, name: str, group: int, mode: int) -> None:
-        """:raises OSError: it is not a directory or a singly linked regular file of the writer."""
+        """Make this process's user the owner of an open file or directory, and set its group and mode.
+
+        :raises OSError: it belongs to neither the writer nor this user, or is neither a directory nor a regular file
+            with a single link.
+        """
         info, ours = os.fstat(handle), os.geteuid()
         plain = stat.S_ISREG(info.st_mode) and info.st_nlink == 1
         if info.st_uid not in (self._writer, ours) or not (plain or stat.S_ISDIR(info.st_mode)):

@@ -154,7 +154,10 @@ def comparable(statement: bytes) -> str:
 
 
 def comparable_view(view: bytes) -> str:
-    """As ``comparable``. MySQL 9.7 adds IS NOT NULL conditions to an INTERSECT whenever it prints the view."""
+    """Normalize a view's definition like ``comparable``, and drop IS NOT NULL conditions if it has an INTERSECT.
+
+    MySQL 9.7 adds such conditions to an INTERSECT whenever it prints the view.
+    """
     text = comparable(view)
     return _NOT_NULL.sub("", text) if " intersect " in text else text
 

@@ -309,7 +309,11 @@ def _showing(session: Session, within: float) -> Iterator[None]:
 
 
 def _read(session: Session, listed: Mapping[str, Any], within: float, collations: dict[bytes, list[Row]]) -> Definition:
-    """:param collations: the results of the slowest query, for tables with the same definition."""
+    """Read the exact definition of one listed object with SHOW CREATE.
+
+    :param collations: a cache of the collation query, which is the slowest. Tables with the same definition share an
+        entry.
+    """
     kind, schema, name = str(listed["kind"]), str(listed["schema"]), str(listed["name"])
     named = identifier(schema) if kind == SCHEMA else f"{identifier(schema)}.{identifier(name)}"
     if kind == VIEW:

@@ -30,7 +30,10 @@ _POLL_INTERVAL = 0.05
 
 
 class _GiveWay(BaseException):
-    """Not a ``HaError``, which the job could take for the failure of one table, and continue."""
+    """Raised to stop a job that must give up its disk space.
+
+    It is not a ``HaError``, because the job could take that for the failure of one table, and continue.
+    """
 
 
 def existing_ancestor(path: str) -> str:

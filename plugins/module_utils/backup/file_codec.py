@@ -265,7 +265,10 @@ class _Cipher:
         return _LENGTH.pack(len(ciphertext) | (_LAST if last else 0)) + ciphertext
 
     def open(self, data: bytes, last: bool) -> bytes:
-        """:raises InvalidTag:"""
+        """Decrypt and authenticate the next frame.
+
+        :raises InvalidTag: the frame fails authentication.
+        """
         opened: bytes = self._aes.decrypt(self._nonce(last), data, None)
         return opened
 

@@ -32,7 +32,12 @@ from .repository import OFFSITE
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """``key``, ``old_keys``: in base64; without ``key``, the key file must exist. ``owner``: who reads the keys."""
+    """The encryption keys to install, and where to install them.
+
+    :param owner: the user who must be able to read the keys.
+    :param key: the current key, in base64. If it is empty, the key file must already exist.
+    :param old_keys: the earlier keys, in base64.
+    """
 
     directory: str
     key_file: str
@@ -43,7 +48,11 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class Report:
-    """``changes``: what was done, or in check mode would be done; ``values``: the module's result."""
+    """The result of installing the keys.
+
+    :param changes: what was done, or in check mode would be done.
+    :param values: the module's return values.
+    """
 
     changes: Sequence[str]
     values: Mapping[str, Any]
@@ -137,7 +146,7 @@ def _retained(key_file: str) -> Iterator[bytes]:
 
 
 class _Installer:
-    """Changes the files, or in check mode only lists the changes. :raises OSError: from every method."""
+    """Changes the key files, or in check mode only lists the changes. Any method may raise ``OSError``."""
 
     def __init__(self, request: Request, check_only: bool) -> None:
         self._key_file = request.key_file

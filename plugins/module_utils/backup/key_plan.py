@@ -19,11 +19,14 @@ _IF_LOST = "If it is lost, keep this repository and start a new one with another
 
 @dataclasses.dataclass(frozen=True)
 class KeyFacts:
-    """Key IDs; an empty string stands for no key.
+    """The IDs of the keys that are installed, requested and needed. An empty string stands for no key.
 
-    :param installed: in the key file; ``retained``: old keys on the host.
-    :param given: the requested key; ``given_old``: the requested old keys.
-    :param needed: by files of the repository; ``needed_by_archiver``: by binlog files that are still open.
+    :param installed: the key in the key file.
+    :param retained: the old keys on the host.
+    :param given: the requested key.
+    :param given_old: the requested old keys.
+    :param needed: the keys that files of the repository need.
+    :param needed_by_archiver: the keys of the binlog files that are still open.
     """
 
     key_file: str

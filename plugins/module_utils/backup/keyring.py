@@ -126,7 +126,10 @@ def find_key(key: bytes, identifier: str) -> Optional[bytes]:
 
 
 def read_key_if_exists(path: str, *, private: bool = True) -> Optional[Keyring]:
-    """:raises HaError: as ``read_key``, except for a missing file."""
+    """Read the keys like ``read_key``, but return None if the key file is missing.
+
+    :raises HaError: as ``read_key``, except for a missing file.
+    """
     try:
         return read_key(path, private=private)
     except HaError as error:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""``left_offsite.json``: the backups and binlog files that a partial download left in the off-site copy.
+"""Record the backups and binlog files that a partial download left in the off-site copy, in ``left_offsite.json``.
 
-They are not damage. Nor are they recorded as removed: retention has not judged the backups that need them.
+Their absence from the local repository is not damage. They are not recorded as removed either, because retention has
+not judged the backups that need them.
 """
 
 from __future__ import annotations
@@ -21,7 +22,11 @@ NAME = "left_offsite.json"
 
 @dataclasses.dataclass(frozen=True)
 class LeftOffsite:
-    """``fulls``: names of full backups; ``files``: binlog files, as (epoch, name on the source)."""
+    """The backups and binlog files that a partial download did not fetch.
+
+    :param fulls: the names of the full backups.
+    :param files: the binlog files, as (epoch, name on the source).
+    """
 
     fulls: frozenset[str] = frozenset()
     files: frozenset[tuple[str, str]] = frozenset()
@@ -31,7 +36,10 @@ class LeftOffsite:
 
 
 def read(repository: Repository) -> LeftOffsite:
-    """:raises HaError: ``repository_damaged``."""
+    """Read ``left_offsite.json``. A missing file means that nothing was left off-site.
+
+    :raises HaError: ``repository_damaged``.
+    """
     path = os.path.join(repository.stream, NAME)
     try:
         with open(path, encoding="utf-8") as file:
@@ -49,7 +57,10 @@ def read(repository: Repository) -> LeftOffsite:
 
 
 def write(repository: Repository, left: LeftOffsite) -> None:
-    """:raises OSError:"""
+    """Replace ``left_offsite.json`` durably, or delete it if there is nothing to list.
+
+    :raises OSError:
+    """
     path = os.path.join(repository.stream, NAME)
     if left:
         text = json.dumps({"fulls": sorted(left.fulls), "files": sorted(left.files)})

@@ -59,7 +59,7 @@ class Table:
 
 
 class _Unread(Sequence[Any]):
-    """The lists of a summary, which must never be taken for empty ones."""
+    """A placeholder for a list that a manifest's summary omits. Any use raises, so it is never taken for empty."""
 
     def __len__(self) -> NoReturn:
         raise defect("only the summary of this manifest was read")
@@ -173,7 +173,8 @@ def parse_summary(head: bytes, tail: bytes) -> Optional[Manifest]:
 
 
 def parse(found: str) -> Manifest:
-    """
+    """Parse the text of a manifest, ignoring unknown top-level keys.
+
     :raises HaError: ``manifest_broken``, ``manifest_newer``.
     """
     try:
@@ -220,7 +221,10 @@ def proof_line(proof: Proof) -> str:
 
 
 def proofs(lines: Iterable[str]) -> tuple[Proof, ...]:
-    """:raises HaError: ``manifest_broken``."""
+    """Parse the lines of a backup's verification log, without checking their signatures.
+
+    :raises HaError: ``manifest_broken``.
+    """
     try:
         found = (json.loads(each).items() for each in lines)
         return tuple(Proof(**{key: value for key, value in each if key != "signature"}) for each in found)

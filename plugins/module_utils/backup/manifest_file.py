@@ -23,7 +23,10 @@ _FIRST_READ = 4096
 
 
 def read(path: str) -> Manifest:
-    """:raises HaError: as ``manifest.parse``; also OSError and ValueError."""
+    """Read a manifest file. Of a large file, parse only the summary at its start and end, if that is possible.
+
+    :raises HaError: as ``manifest.parse``; also OSError and ValueError.
+    """
     with open(path, "rb") as file:
         size, ends = os.fstat(file.fileno()).st_size, _FIRST_READ
         # A long GTID set, or many disabled events, take more than the first read.

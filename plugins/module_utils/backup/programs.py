@@ -19,9 +19,11 @@ _VERSION_WITHIN = 20.0
 
 
 class Program(NamedTuple):
-    """``path``: empty if the program is not installed; ``version``: the version that it reports.
+    """The result of looking for a program on this host.
 
-    ``error``: why it cannot be run, or empty.
+    :param path: empty if the program is not installed.
+    :param version: the version that it reports.
+    :param error: why it cannot be run, or empty.
     """
 
     path: str = ""

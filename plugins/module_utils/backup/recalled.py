@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""``recalled.json``: the backups and binlog files that retention had removed, and that were downloaded again.
+"""Record the backups and binlog files that were downloaded again after retention removed them, in ``recalled.json``.
 
 The index still lists those files as removed, and readers overrule it with this file. It is in the top directory, which
 only the retention user can write to, and is never uploaded.
@@ -21,7 +21,10 @@ HOLD = 7 * 86400.0
 
 
 def read(repository: Repository) -> Recalled:
-    """:raises HaError: ``repository_damaged``."""
+    """Read ``recalled.json``. A missing file means that nothing was downloaded again.
+
+    :raises HaError: ``repository_damaged``.
+    """
     path = os.path.join(repository.directory, NAME)
     try:
         with open(path, encoding="utf-8") as file:
@@ -40,7 +43,10 @@ def read(repository: Repository) -> Recalled:
 
 
 def write(repository: Repository, recalled: Recalled) -> None:
-    """:raises OSError:"""
+    """Replace ``recalled.json`` durably, or delete it if there is nothing to list.
+
+    :raises OSError:
+    """
     path = os.path.join(repository.directory, NAME)
     if recalled.fulls or recalled.files:
         text = json.dumps({"fulls": sorted(recalled.fulls), "files": sorted(recalled.files), "until": recalled.until})

@@ -135,7 +135,10 @@ def unrelated_entries(directory: str) -> list[str]:
 
 
 def _identity(path: str) -> Optional[dict[str, Any]]:
-    """:raises ValueError: the file exists but does not identify a repository."""
+    """Read a repository's identity file. Return None if it does not exist.
+
+    :raises ValueError: the file exists but does not identify a repository.
+    """
     try:
         with open(path, encoding="utf-8") as file:
             found = json.load(file)
@@ -147,7 +150,10 @@ def _identity(path: str) -> Optional[dict[str, Any]]:
 
 
 def _create(directory: str, cluster: str) -> None:
-    """:raises ValueError: the directory contains other files."""
+    """Create the directories and the identity file of a new repository.
+
+    :raises ValueError: the directory contains other files.
+    """
     durable_file.make_directory(directory, mode=0o750)
     others = set(unrelated_entries(directory)) - {STREAM, FULL, f"{IDENTITY}.new"}
     if others:

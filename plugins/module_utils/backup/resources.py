@@ -43,7 +43,7 @@ class Activity:
         self._since, self._used = clock(), self._usage()
 
     def has_stalled(self) -> bool:
-        """Return whether it has used next to no CPU and disk for a whole timeout."""
+        """Return whether the process has used almost no CPU time and disk I/O for a whole timeout."""
         seconds = self._clock() - self._since
         if seconds < self._timeout:
             return False

@@ -47,9 +47,10 @@ ISOLATION_OPTIONS = (
 
 
 class ScratchMysqld:
-    """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server.
+    """A temporary mysqld. Use it as a context manager: leaving the context kills the server.
 
-    The timeouts for starting and stopping are seconds without progress.
+    Call ``initialise``, ``start``, ``session`` and ``stop``. The timeouts for starting and stopping are seconds without
+    progress.
     """
 
     def __init__(self, program: str, datadir: str, options: Mapping[str, str], keyring_directory: str = "") -> None:
@@ -130,7 +131,10 @@ class ScratchMysqld:
         return Activity(self._process.pid if self._process is not None else 0, timeout)
 
     def connect(self, *, within: float) -> Session:
-        """:raises ConnectFailed: it does not accept connections, or not yet."""
+        """Open a session as root through the server's Unix socket.
+
+        :raises ConnectFailed: the server does not accept connections, or not yet.
+        """
         login, settings = Login("root", unix_socket=self.socket), {"wait_timeout": LONGEST_WAIT_TIMEOUT}
         return Session.connect("the copy", "localhost", 0, login, within=within, settings=settings)
 

@@ -48,7 +48,10 @@ class Https:
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
-    """``token``: the bearer token that grants read access to the catalogue."""
+    """The settings of one cluster's catalogue server and retention.
+
+    :param token: the bearer token that grants read access to the catalogue.
+    """
 
     directory: str
     cluster: str

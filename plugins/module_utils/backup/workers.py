@@ -39,7 +39,10 @@ class Workers:
     """Threads that each take the next item, so that memory does not grow with the number of items."""
 
     def __init__(self, threads: int, meter: Meter, abort: Callable[[], None] = lambda: None) -> None:
-        """:param abort: after an error, ends the work that does not call ``advance``."""
+        """Set the number of threads, and the meter that counts their progress.
+
+        :param abort: called after an error, to end any work that does not call ``advance``.
+        """
         self._threads, self._meter, self._abort = threads, meter, abort
         self._stopped = threading.Event()
 

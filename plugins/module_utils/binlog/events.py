@@ -655,7 +655,10 @@ class TableMap:
 
 
 def decode_table_map(body: bytes, format_: FormatDescription) -> TableMap:
-    """:raises HaError: ``binlog_event_malformed``."""
+    """Decode the table ID, the schema name and the table name of a TABLE_MAP event.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
     field = Cursor(body, "TABLE_MAP event")
     table_id = _table_id(field, format_.post_header_length(Kind.TABLE_MAP))
     names = []
@@ -675,7 +678,10 @@ class Rows:
 
 
 def decode_rows(body: bytes, kind: int, format_: FormatDescription) -> Rows:
-    """:raises HaError: ``binlog_event_malformed``."""
+    """Decode a row event's operation, its table ID, and whether it ends its statement. The rows are not decoded.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
     field = Cursor(body, "row event")
     wide = format_.post_header_length(kind)
     table_id = field.unsigned(4 if wide == 6 else 6)
@@ -702,7 +708,10 @@ class XaPrepare:
 
 
 def decode_xa_prepare(body: bytes) -> XaPrepare:
-    """:raises HaError: ``binlog_event_malformed``."""
+    """Decode an XA_PREPARE event: whether it is a one-phase commit, and its XID in SQL syntax.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
     field = Cursor(body, "XA_PREPARE event")
     one_phase = field.unsigned(1) != 0
     format_id, gtrid, bqual = field.signed(4), field.unsigned(4), field.unsigned(4)
@@ -753,7 +762,10 @@ class Rotate:
 
 
 def decode_rotate(body: bytes) -> Rotate:
-    """:raises HaError: ``binlog_event_malformed``."""
+    """Decode a ROTATE event: the position in the next binlog file, and that file's name.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
     field = Cursor(body, "ROTATE event")
     return Rotate(field.unsigned(8), field.take(field.left).decode("utf-8", "backslashreplace"))
 

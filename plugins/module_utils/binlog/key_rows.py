@@ -57,7 +57,10 @@ class RowsHeader(NamedTuple):
 
 
 def rows_header(kind: int, data: bytes, base: int, format_: FormatDescription) -> RowsHeader:
-    """:raises HaError: ``binlog_event_malformed``."""
+    """Decode the fields that precede the rows in a row event whose body starts at ``base``.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
     header = format_.post_header_length(kind)
     middle = base + (4 if header == 6 else 6)
     table_id = int.from_bytes(data[base:middle], "little")

@@ -77,7 +77,11 @@ class StoredLog:
         self._unlock(path)  # the master key has just been rotated
 
     def _starts_like_a_log(self) -> bool:
-        """Tell a wrong key from a damaged file: a repair would cut all that a wrong key decrypts."""
+        """Return whether the decrypted content starts like a log file.
+
+        This tells a wrong key from a damaged file. With a wrong key everything looks damaged, and a repair would
+        truncate it.
+        """
         first = self.read(0, _FIRST_BODY + 2)
         written = len(self.read_stored(0, len(first)).rstrip(b"\0"))
         described = first[_FIRST_BODY:] == b"\4\0" and first[len(MAGIC) + 4] == Kind.FORMAT_DESCRIPTION

@@ -41,7 +41,7 @@ class Key(NamedTuple):
 
 
 class KeyUnavailable(Exception):
-    """The message says why, as a clause."""
+    """The key of an encrypted log cannot be obtained. The message says why, as a clause."""
 
 
 def candidates(name: str) -> Iterator[Key]:

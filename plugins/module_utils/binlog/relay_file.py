@@ -30,7 +30,10 @@ class RelayFile:
     """An open file. ``trailer`` is the length of its checksums. All methods raise ``OSError``."""
 
     def __init__(self, handle: int, path: str) -> None:
-        """:raises HaError: ``binlog_encrypted``."""
+        """Prepare to read the relay log that is open as ``handle``.
+
+        :raises HaError: ``binlog_encrypted``.
+        """
         self.stored = StoredLog(handle, path)
         self._buffer, self._base = b"", 0
         self.size = self.stored.size

@@ -63,7 +63,10 @@ class Copier:
     """The replication stream of one connection. Call ``feed``; ``flush`` writes the buffered events."""
 
     def __init__(self, sink: Sink, *, semi_sync: bool = False) -> None:
-        """:param semi_sync: the connection is that of a semi-sync replica, so its packets have two more bytes."""
+        """Prepare to copy a replication stream to ``sink``.
+
+        :param semi_sync: the connection is that of a semi-sync replica, so its packets have two more bytes.
+        """
         self._sink = sink
         self._head = _HEADS[semi_sync]
         self.requests: list[tuple[str, int]] = []

@@ -14,9 +14,10 @@ from .statement_names import TableName
 
 
 def tables_with_unlogged_cascades(path: str) -> Optional[frozenset[TableName]]:
-    """Return these tables for a file that ends with a complete transaction, as an archive does.
+    """Return the tables whose deletes and updates in this binlog file may have caused unlogged cascades.
 
-    Return None if the file cannot be fully decoded: any table may then be affected.
+    The file must end with a complete transaction, as an archive does. Return None if it cannot be fully decoded: any
+    table may then be affected.
 
     :raises HaError: ``binlog_unreadable``.
     """

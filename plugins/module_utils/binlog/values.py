@@ -28,7 +28,10 @@ Reader = Callable[[bytes, int], "tuple[Any, int]"]
 
 
 def reader(column: Column) -> Reader:
-    """:raises HaError: ``binlog_rows_unsupported``."""
+    """Return the function that decodes a value of this column.
+
+    :raises HaError: ``binlog_rows_unsupported``.
+    """
     make = _READER_FACTORIES.get(column.type)
     if make is None:
         raise unsupported(column.name, f"type {column.type}")
@@ -45,7 +48,10 @@ class Extent(NamedTuple):
 
 
 def extent(column: Column) -> Extent:
-    """:raises HaError: ``binlog_rows_unsupported``."""
+    """Return how to find the size of a value of this column without decoding it.
+
+    :raises HaError: ``binlog_rows_unsupported``.
+    """
     kind, size = column.type, column.size
     if kind in _WIDTHS:
         return Extent(_WIDTHS[kind])

@@ -32,7 +32,11 @@ _WITHIN, _LONGEST_RESPONSE, _DAY = 30.0, 1 << 20, 86400
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
-    """``host``, ``port``: of the CA. ``socket``: of the mysqld that uses the certificate."""
+    """The settings for renewing this host's certificates.
+
+    :param host: the CA host, which listens on ``port``.
+    :param socket: the Unix socket of the mysqld that uses the certificate.
+    """
 
     cluster: str
     name: str
@@ -43,7 +47,10 @@ class Settings:
     socket: str = ""
 
     def is_due(self, seconds_left: float) -> bool:
-        """A certificate is also replaced after the lifetime was shortened."""
+        """Return whether a certificate must be replaced: it expires soon, or outlasts the configured lifetime.
+
+        The second case arises after the lifetime was shortened.
+        """
         return not self.renew_before_days <= seconds_left / _DAY <= self.days
 
 

@@ -350,13 +350,16 @@ class _Planner:
         return ""
 
     def _replicates_from_primary(self, state: ServerState) -> bool:
-        """Return whether its source is the primary, by address: the source UUID is unknown until it connects."""
+        """Return whether the server's source is the primary.
+
+        The addresses are compared, because the source's UUID is unknown until the receiver connects.
+        """
         own = self._member(self.primary_name)
         seen = state.receiver
         return bool(seen and own and own.listens_at(seen.source_host, seen.source_port))
 
     def _was_cloned(self, donors: Sequence[ServerState]) -> bool:
-        """Return whether its last clone came from one of these donors, and no binlog that it needs is purged."""
+        """Return whether the recipient was last cloned from one of these donors, and no binlog it needs is purged."""
         if self.request.restored:
             # The restored donor may no longer exist. The caller already checked the primary's purged binlogs.
             return self.primary is not None and self._cloned_from(self.request.donor)

@@ -133,7 +133,10 @@ class Checkpoint:
         return (state.question, len(state.done), state.place) if state else None
 
     def for_next_invocation(self, state: State) -> Mapping[str, Any]:
-        """Return its ``inline_state``. Thousands of results would take Ansible longer to pass on than to compute."""
+        """Return the ``inline_state`` for the next invocation: the state, or if it is large a reference to the file.
+
+        Ansible would take longer to pass on thousands of results than the check takes to compute them.
+        """
         return dict(_IN_FILE) if self._path and len(state.done) > _INLINE_RESULTS else state.as_json()
 
     def save(self, state: State) -> None:

@@ -291,7 +291,10 @@ class _Run:
         return answer
 
     def _with_later_transactions(self, source: ServerState, observation: Observation) -> ServerState:
-        """Add what a copy has received since the state of its source was read, which would appear to be errant."""
+        """Return the source's state with the GTIDs of all observed servers, if the source has executed them by now.
+
+        A copy may have received transactions since the source's state was read. They would appear to be errant.
+        """
         gtids, limits = union(state.executed for state in observation.states.values()), self._limits
         session = self._pool.session(source.name)
         has_all = wait_executed(session, str(gtids), timeout=limits.catch_up, statement=limits.statement)

@@ -30,7 +30,7 @@ def as_exit() -> Iterator[None]:
 
 @contextmanager
 def deferred() -> Iterator[None]:
-    """Defer those signals until the block ends, so that cleanup is not interrupted."""
+    """Defer the termination signals until the block ends, so that cleanup is not interrupted."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return

@@ -37,7 +37,7 @@ class Drain:
     """One drain. ``limit``: seconds for the running transactions. The methods raise ``HaError``."""
 
     def __init__(self, session: Session, connect: Callable[[], Session], endpoints: Endpoints, limit: float) -> None:
-        """Prepare it, without affecting a client: find the persistent sessions, which outlast a request."""
+        """Prepare the drain without affecting any client: find the persistent sessions, which outlast a request."""
         self._session, self._endpoints, self._limit = session, endpoints, limit
         self._request_seconds = limit / 4
         self._routed = endpoints.peers()

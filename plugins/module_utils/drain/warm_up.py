@@ -26,7 +26,11 @@ _FIRST_COLUMN = """SELECT COLUMN_NAME AS name FROM information_schema.STATISTICS
 
 
 def warm(session: Session, wanted: Sequence[Mapping[str, Any]], seconds: float, is_wanted: Callable[[], bool]) -> str:
-    """Read those of the primary's ``cached_indexes`` that are colder here. Return a note on what was left out."""
+    """Read the indexes that the primary has cached and this server has not, to load them into the buffer pool.
+
+    :param wanted: the primary's ``cached_indexes``.
+    :returns: a note if some indexes were not read, or "".
+    """
     deadline = Deadline(seconds)
     here = {_key(each): each["pages"] for each in read_cached(session, within=_WITHIN)}
     cold = [each for each in wanted if here.get(_key(each), 0) < _WARM_ENOUGH * each["pages"]]

@@ -186,7 +186,7 @@ class LiveEffects:
         return client_sessions.long_transactions(self._session(name), max(int(older_than), 1), within=self._deadline)
 
     def long_writers(self, name: str, older_than: float) -> list[dict[str, Any]]:
-        """Return those of the ``blockers`` that write, and long DDL statements."""
+        """Return the server's long transactions that write, and its long DDL statements; compare ``blockers``."""
         return client_sessions.long_writers(self._session(name), max(int(older_than), 1), within=self._deadline)
 
     def cached_indexes(self, name: str) -> list[dict[str, Any]]:
@@ -630,7 +630,7 @@ class LiveEffects:
             raise self._not_blocked(name, budget, error) from error
 
     def block_xa(self, name: str, budget: float) -> bool:
-        """Block XA COMMIT and its kin on a read-only server, which would still accept them, if XA is in use there.
+        """Block XA COMMIT and related statements, which a read-only server still accepts, if XA is in use there.
 
         The global read lock does that until ``end_xa_sessions`` or ``open_writes``.
 

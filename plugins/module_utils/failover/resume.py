@@ -61,7 +61,11 @@ def carry_over_last_state(run: Run, start: Start) -> None:
 
 
 def carry_over_committed(run: Run, start: Start) -> None:
-    """Adopt what a manager had seen committed on this primary, so that no later run proves what it had to refuse."""
+    """Take over ``request.committed`` from the previous run, if that was for the same term and primary.
+
+    It holds what a manager had seen committed on this primary. Without it, a later run could report zero loss as proven
+    although the earlier run had to refuse.
+    """
     record = run.journal.of_previous_run(BEGIN)
     if record is None or record.get("term") != start.term.term or run.request.committed:
         return

@@ -139,7 +139,10 @@ class Procedure:
 
 
 def _take(run: Run, lock: Callable[[], object]) -> Optional[HaError]:
-    """Take a lock. An emergency failover gives its holder time to yield. Return any error that it waited out."""
+    """Take a lock by calling ``lock``. An emergency failover retries for a while, so that the holder can yield.
+
+    :returns: the last error if the lock was held at first, and otherwise None.
+    """
     until, held = run.effects.clock() + YIELD_SECONDS, None
     while True:
         try:
@@ -214,13 +217,16 @@ def _run_under_host_lock(run: Run, waited: Optional[HaError]) -> Report:
 
 
 def _lock(run: Run, start: Start, observation: Observation) -> tuple[Start, Observation]:
-    """Take the cluster lock. Return the plan and the poll that hold under it."""
+    """Take the cluster lock. Return the plan and the poll, both renewed if the lock had to be waited for."""
     waited = _take(run, lambda: run.effects.lock(start.acknowledgers, start.locks, run.request.lock_wait))
     return _plan_again(run, start, waited) if waited else (start, observation)
 
 
 def _plan_again(run: Run, start: Start, waited: HaError) -> tuple[Start, Observation]:
-    """:raises HaError: ``waited``, if the lock's last holder has replaced the primary, or a failover is now refused."""
+    """Poll, check the preconditions and take the cluster lock again, after another process has held the lock.
+
+    :raises HaError: ``waited``, if the lock's last holder has replaced the primary, or a failover is now refused.
+    """
     observation, diagnosis = run.poll()
     again = plan.check_preconditions(run.request, observation, diagnosis)
     if isinstance(again, Refusal) or again.term.term != start.term.term:

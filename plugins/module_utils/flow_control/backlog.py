@@ -78,7 +78,10 @@ class Backlog:
 
     @property
     def seconds(self) -> Optional[float]:
-        """Return the time to apply it: 0 if the applier keeps up, None if it committed nothing in the last interval."""
+        """Return the seconds needed to apply the backlog.
+
+        The result is 0 if the applier keeps up, and None if it committed nothing in the last interval.
+        """
         if not self.busy:
             return 0.0
         return self.transactions / self.apply_rate if self.progressed_at == self.positions[-1].at else None

@@ -18,7 +18,9 @@ _WITHIN = 2.0
 
 @dataclasses.dataclass(frozen=True)
 class Override:
-    """A file in ``directory`` has the operator's value, and the values that replaced it.
+    """A temporary override of one global variable.
+
+    A file in ``directory`` holds the operator's value, and the values that replaced it.
 
     Any other value on the server is the operator's too: it was set in the meantime, or mysqld has restarted.
     """

@@ -29,9 +29,11 @@ _LEAST_STEP, _MOST_STEP = 0.5, 3.0
 
 @dataclasses.dataclass(frozen=True)
 class Throttle:
-    """``delay``: seconds added to each group commit, for the sake of ``candidate``.
+    """How much the primary's commits are slowed, and for which replica.
 
-    ``after_stall``: the backlog was not caused by overload, but by a long DDL, for example, or a lost replica.
+    :param delay: the seconds added to each group commit.
+    :param candidate: the failover candidate whose backlog the delay limits.
+    :param after_stall: the backlog was not caused by overload, but by a long DDL, for example, or a lost replica.
     """
 
     delay: float = 0.0
@@ -71,7 +73,10 @@ def next_throttle(
 
 
 def _response(delay: float) -> float:
-    """A long delay releases commits in bursts, which must average out."""
+    """Return the controller's response time for this delay.
+
+    It grows with the delay, because a long delay releases commits in bursts, which must average out.
+    """
     return _RESPONSE + 3 * delay
 
 

@@ -228,7 +228,10 @@ class Agent:
         return read.snapshot(self._peers, self._config.cluster.name, within=_WITHIN)
 
     def _is_expelled(self) -> bool:
-        """After a partition, an expelled member may claim quorum for another ten seconds."""
+        """Return whether the group has expelled the local member, judged by a poll of the members.
+
+        Its own view is not enough: after a partition, an expelled member may claim quorum for another ten seconds.
+        """
         seen = self._snapshot()
         return self._config.name in seen.nodes and recovery.is_expelled(seen.nodes[self._config.name], seen)
 

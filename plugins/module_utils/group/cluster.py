@@ -27,7 +27,10 @@ class Cluster:
 
     @property
     def journal_name(self) -> str:
-        """Return a name apart from that of the failover journals, which the manager resumes."""
+        """Return the name of this cluster's journal.
+
+        It differs from the name of the failover journals, because the manager resumes those.
+        """
         return f"{self.name}.group"
 
     def pool(self) -> contextlib.closing[Pool]:

@@ -26,7 +26,10 @@ _USE = f"""SELECT ({CONNECTED}) AS connected, COUNT(DISTINCT USER) AS users FROM
 
 
 def hold(session: Session, *, within: float) -> bool:
-    """Make room, or give it back if the clients have left. Return whether the limits are replaced."""
+    """Adjust the connection limits so that enough connections are free, or restore them if the clients have left.
+
+    :returns: whether the operator's limits are overridden now.
+    """
     use = session.one(_USE, within=within)
     connected = int(use["connected"])
 

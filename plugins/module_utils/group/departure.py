@@ -25,7 +25,11 @@ _CLOSE = "SET GLOBAL offline_mode = ON"
 
 
 class Departure:
-    """Any thread may start it. ``local`` opens a pool for the member's socket. ``unit``: the unit of its mysqld."""
+    """Takes the local member out of the group, in a background thread. Any thread may start it.
+
+    :param unit: the systemd unit of the member's mysqld.
+    :param local: opens a connection pool for the member's Unix socket.
+    """
 
     def __init__(self, cluster: Cluster, unit: str, local: Callable[[], Pool], log: Callable[[str], None]) -> None:
         self._cluster, self._unit, self._local, self._log = cluster, unit, local, log

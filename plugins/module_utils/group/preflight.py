@@ -303,7 +303,10 @@ def _release(version: str) -> tuple[int, ...]:
 
 
 def _was_removed_unread(node: Node, source: Node, snapshot: Snapshot) -> bool:
-    """Return whether it was removed while unreachable. ``Instance.trusted`` is then gone; the account lock remains."""
+    """Return whether the server was removed from the cluster while it was unreachable.
+
+    The removal deletes its metadata entry with ``Instance.trusted``, but its recovery account stays locked.
+    """
     was = node.metadata.instance(node.uuid) if node.metadata else None
     removed = snapshot.metadata is not None and not snapshot.metadata.instance(node.uuid)
     return bool(was and removed and source.accounts.locked.get(was.recovery_user))

@@ -185,7 +185,7 @@ def unsynced_settings(node: Node) -> str:
 
 
 def errant_gtids(held: GtidSet, source: Node) -> GtidSet:
-    """Return those of the GTIDs that the source lacks.
+    """Return the GTIDs in ``held`` that the source lacks.
 
     A semi-sync primary's own GTIDs do not count: it sends its transactions before it commits them.
     """

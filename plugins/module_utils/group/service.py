@@ -43,7 +43,10 @@ _OPTIONAL = {
 
 
 def parse(text: str, path: str) -> Config:
-    """:raises HaError: ``config_invalid``."""
+    """Parse and validate the group service's configuration file.
+
+    :raises HaError: ``config_invalid``.
+    """
     document = Document(text, path, _HOW)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     members = [Member(**each) for each in document.members(values["members"], MEMBER_OPTIONAL)]

@@ -62,7 +62,10 @@ class Stall:
     excuse: Optional[Trouble] = None
 
     def after(self, vitals: Optional[Vitals], now: float) -> Stall:
-        """Weigh another sample. A primary that does not answer has no excuse."""
+        """Return the stall's state after another sample.
+
+        :param vitals: None if the primary did not answer. Nothing then excuses the stall, and its time keeps running.
+        """
         if vitals is None:
             return Stall(self.since, self.last)
         if vitals.reconfiguring:

@@ -32,7 +32,12 @@ _UNCOUNTED_COMMITS = 2
 
 
 class StallWatch:
-    """``trouble``: what the member's report should say. ``leave`` takes the member out of the group, for a reason."""
+    """Watches the local member for write stalls, and acts on them.
+
+    ``trouble`` is the problem to show in the member's report, or None.
+
+    :param leave: called with the member and a reason, to take the member out of the group.
+    """
 
     def __init__(
         self,
@@ -61,7 +66,10 @@ class StallWatch:
         self._client_commits, self._errors = 0, ClientErrors()
 
     def run(self, serving: Callable[[], Optional[Node]], end: threading.Event) -> None:
-        """:param serving: returns the last known state of the member, unless it is outside the group or leaving."""
+        """Check the member repeatedly until ``end`` is set, and keep the newest result in ``trouble``.
+
+        :param serving: returns the last known state of the member, unless it is outside the group or leaving.
+        """
         while not end.wait(max(self._wake_at - time.monotonic(), 0.05)):
             self._wake_at = time.monotonic() + _EVERY
             try:

@@ -16,7 +16,10 @@ PATH = "/var/lib/lossless-mysql-ha/group/unsynced"
 
 
 class SyncRecord:
-    """``settings``: the relaxed settings that the member had when it last had quorum; empty if there were none."""
+    """The file that records whether the local member runs with relaxed sync settings.
+
+    ``settings`` names the relaxed settings that the member had when it last had quorum; it is empty if there were none.
+    """
 
     def __init__(self, path: str = PATH) -> None:
         self._path = path

@@ -24,7 +24,7 @@ def record(run: journal.Journal, choice: Choice, host: str) -> None:
 
 
 def newest(cluster: Cluster, since: float) -> str:
-    """Describe the newest one on this host since a Unix time, or return an empty string.
+    """Describe the newest unproven restart that this host has recorded since a Unix time, or return "".
 
     :raises HaError: ``journal_damaged``, ``journal_unreadable``.
     """

@@ -22,7 +22,11 @@ _ROUTERS = """SELECT HOST AS host, COUNT_STAR AS queries
 
 
 def read(session: Session, router_user: str, stuck_heartbeat: int = 0, *, within: float) -> Vitals:
-    """:param stuck_heartbeat: the heartbeat's connection, if it is overdue or slow. All sessions are then read."""
+    """Read a member's vitals. If a switchover blocks the query, report only that the group is reconfiguring.
+
+    :param stuck_heartbeat: the heartbeat's connection ID, if the heartbeat is overdue or slow. All sessions are then
+        read.
+    """
     try:
         return _read(session, router_user, stuck_heartbeat, within)
     except StatementFailed as error:

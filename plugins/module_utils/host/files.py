@@ -247,7 +247,10 @@ def _copy_selinux_context(old: str, new: int) -> None:
 
 
 def _selinux_context(path: Union[str, int]) -> Optional[bytes]:
-    """Return None if there is no such file, or no SELinux. A report is also written on a controller with macOS."""
+    """Return a file's SELinux context; None if there is no such file, or no SELinux.
+
+    ``os.getxattr`` may be missing, because reports are also written on controllers with macOS.
+    """
     try:
         return os.getxattr(path, _SELINUX) if hasattr(os, "getxattr") else None
     except OSError as error:

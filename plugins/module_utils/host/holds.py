@@ -23,7 +23,11 @@ _NO_RESTART = (
 
 
 class Result(NamedTuple):
-    """``packages``: those of the server. ``foreign``: those of them that the operator holds."""
+    """The state of the holds on the MySQL server's packages, and whether it was changed.
+
+    :param packages: the server's packages.
+    :param foreign: the server's packages that the operator holds, rather than the collection.
+    """
 
     changed: bool
     held: bool

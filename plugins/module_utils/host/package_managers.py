@@ -61,12 +61,15 @@ def _of_same_source(owners: Sequence[str], rows: Sequence[Sequence[str]]) -> lis
 
 
 class Apt:
-    """Debian and Ubuntu."""
+    """Package holds and updates on Debian and Ubuntu."""
 
     release_command = "apt-mark unhold"
 
     def find_server_packages(self) -> list[str]:
-        """Leave out clients and libraries: apt keeps those back by itself if the server needs their version."""
+        """Return the installed packages of the MySQL server, without clients and libraries.
+
+        apt keeps those back by itself if the server needs their version.
+        """
         owners = re.findall(r"(?m)^([^\s:]+)\S*: /", _run("dpkg-query", "--search", *_MYSQLD, check=False))
         return [name for name in _of_same_source(owners, self._list()) if name in owners or "-server" in name]
 
@@ -94,12 +97,18 @@ class Apt:
 
 
 class Dnf:
-    """The RHEL family. It edits the list of the plugin versionlock, whose commands would load every repository."""
+    """Package holds and updates on the RHEL family.
+
+    It edits the list of the plugin versionlock directly, because the plugin's commands would load every repository.
+    """
 
     release_command = "dnf versionlock delete"
 
     def find_server_packages(self) -> list[str]:
-        """Include clients and libraries: ``dnf upgrade`` fails if their update conflicts with a locked server."""
+        """Return the installed packages of the MySQL server, including clients and libraries.
+
+        ``dnf upgrade`` fails if their update conflicts with a locked server.
+        """
         owners = _run("rpm", "--query", "--queryformat", "%{NAME}\n", "--file", *_MYSQLD, check=False).splitlines()
         rows = [line.split() for line in self._query("%{NAME} %{SOURCERPM}", ["--all"])]
         return [name for name in _of_same_source(owners, rows) if "router" not in name]

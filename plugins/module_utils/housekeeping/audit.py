@@ -31,9 +31,12 @@ _ROLE = "SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, NOT @@GLOBAL.read_on
 
 
 class Audit:
-    """``settings`` and ``report`` are None until the first poll. ``readers``: the foreign binlog readers.
+    """Polls the local server and its host, and keeps the resulting warnings in ``report``.
 
-    :param others: returns the expiry of the certificates of the witnesses or Routers that it watches, by name.
+    ``settings`` and ``report`` are None until the first poll. ``readers`` lists the clients that read the binlog with
+    an account that is not the collection's.
+
+    :param others: returns the certificate expiry of each witness or Router that this audit also watches, by name.
     """
 
     def __init__(

@@ -18,7 +18,12 @@ _HOW = "Run the playbook lossless.mysql_ha.site: it writes this file."
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``own_users``, ``own_prefixes``: of the collection's accounts. ``ignore``: codes of warnings."""
+    """The housekeeping settings of one server.
+
+    :param own_users: the user names of the collection's accounts.
+    :param own_prefixes: a user name with one of these prefixes also belongs to the collection.
+    :param ignore: the codes of the warnings that are not reported.
+    """
 
     cluster: str
     name: str

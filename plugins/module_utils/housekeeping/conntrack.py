@@ -17,7 +17,7 @@ _MEMORY_PER_ENTRY, _MOST = 8192, 1 << 21
 
 
 def usage(directory: Path = DIRECTORY) -> Optional[float]:
-    """Return the used share; None if the kernel tracks no connections or has no limit."""
+    """Return the share of the table that is in use; None if the kernel tracks no connections or has no limit."""
     try:
         count, limit = (int((directory / f"nf_conntrack_{name}").read_text("ascii")) for name in ("count", "max"))
     except FileNotFoundError:

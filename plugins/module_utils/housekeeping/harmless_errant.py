@@ -40,7 +40,10 @@ def changes_no_data(event: Row) -> bool:
 
 
 def find_harmless(session: Session, gtids: GtidSet, since: Optional[Position] = None) -> set[str]:
-    """Return those of these transactions that the binlog shows to be harmless. None was logged before ``since``."""
+    """Return the GTIDs among ``gtids`` whose transactions changed no data, according to the binlog.
+
+    :param since: a binlog position before which none of these transactions was logged.
+    """
     found = set()
     for file in reversed([row["Log_name"] for row in session.query("SHOW BINARY LOGS", within=WITHIN)]):
         if not gtids:
@@ -59,7 +62,10 @@ def find_harmless(session: Session, gtids: GtidSet, since: Optional[Position] = 
 
 
 class HarmlessErrant:
-    """``connect`` opens a session on another member."""
+    """Finds the local replica's errant transactions that changed no data, and passes them on to the primary.
+
+    :param connect: opens a session on another member.
+    """
 
     def __init__(self, connect: Callable[[Member], Session], log: Callable[[str], None]) -> None:
         self._connect, self._log = connect, log

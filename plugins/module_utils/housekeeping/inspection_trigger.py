@@ -42,7 +42,11 @@ def _identify(path: str) -> Optional[tuple[int, int]]:
 
 
 class InspectionTrigger:
-    """``findings``: those of the last inspection. ``thread``: the one that waits for the current one."""
+    """Starts an inspection in the background when one is due, and keeps its result.
+
+    ``findings`` holds the findings of the last inspection. ``thread`` is the thread that waits for the current
+    inspection.
+    """
 
     def __init__(self, inspect: Callable[[], Mapping[str, Any]] = run_unit) -> None:
         self._inspect = inspect
@@ -55,7 +59,10 @@ class InspectionTrigger:
         self.findings: Sequence[Finding] = ()
 
     def poll(self, session: Session, now: float) -> None:
-        """A new session may be one of a restarted server."""
+        """Start an inspection if none is running, and either its inputs have changed or its interval has passed.
+
+        A new session counts as a change, because the server may have restarted.
+        """
         if (self.thread and self.thread.is_alive()) or (session is self._session and now < self._poll_at):
             return
         row = session.one(_SIGNS, within=WITHIN)

@@ -100,7 +100,12 @@ def identify_boot(runtime_directory: str) -> str:
 
 
 class CheckpointWriter(Worker):
-    """``problems``: for the keeper's report. ``connect`` opens a session on another member."""
+    """The thread that keeps the local replica's receiver checkpoint up to date.
+
+    ``problems`` lists the problems to show in the keeper's report.
+
+    :param connect: opens a session on another member.
+    """
 
     def __init__(
         self,

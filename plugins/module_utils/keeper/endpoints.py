@@ -13,7 +13,7 @@ from .waiting_clients import WaitingClients
 
 
 class Endpoints:
-    """Every method raises ``HaError``."""
+    """Lists the clients of the VIPs and the write port, and holds new connections. Any method may raise ``HaError``."""
 
     def __init__(self, vips: Mapping[Vip, WaitingClients], port: Optional[WritePort]) -> None:
         self._vips, self._port = vips, port

@@ -32,7 +32,10 @@ _LOG_FROM, _LOG_EVERY = 0.005, 60.0
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
-    """``limit``: ``mysql_ha_max_failover_lag``; with 0, only a switchover slows commits."""
+    """The settings of the flow control thread.
+
+    :param limit: ``mysql_ha_max_failover_lag``. With 0, only a switchover slows commits.
+    """
 
     limit: float
     timing: Timing

@@ -271,7 +271,7 @@ class Observer(Worker):
         return False
 
     def _read(self, session: Session, asked_at: float) -> LocalStatus:
-        """Read the role; with a cheaper query if it is that of the last poll."""
+        """Read the local server's status. The full query is skipped if a digest shows that its role is unchanged."""
         last, self._last = self._last, None
         seen = last[1] if last and last[0] is session and last[1].term is not None else None
         if seen is not None and session.one(_ROLE_DIGEST, within=self._deadline)["digest"] == _role_digest(seen):

@@ -30,9 +30,11 @@ _POLL = 0.02
 
 @dataclasses.dataclass(frozen=True)
 class Hook:
-    """``command``: program and arguments. ``interval``: seconds between repetitions at most; 0 for once in each term.
+    """The routing hook's command, and how often it runs.
 
-    ``variables`` become ``LOSSLESS_MYSQL_HA_<NAME>`` in its environment, as the term does.
+    :param command: the program and its arguments.
+    :param interval: the longest pause between two successful runs, in seconds; 0 to run once in each term.
+    :param variables: passed in the environment as ``LOSSLESS_MYSQL_HA_<NAME>``, as is the term.
     """
 
     command: tuple[str, ...]

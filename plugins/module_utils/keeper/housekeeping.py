@@ -26,7 +26,11 @@ _PERSISTED = f"SELECT 1 FROM performance_schema.persisted_variables WHERE VARIAB
 
 
 class Housekeeping(Worker):
-    """``connect`` opens a session on another member. ``directory``: see ``Override``."""
+    """The keeper's thread for duties that are not urgent. It also starts the audit, and publishes its report.
+
+    :param connect: opens a session on another member.
+    :param directory: see ``Override``.
+    """
 
     def __init__(
         self,
@@ -112,7 +116,7 @@ class Housekeeping(Worker):
                     self._compression.restore(lambda: session)
 
     def _witness_certificates(self, local: Session) -> dict[str, float]:
-        """Read those of this server's sidecar and, on the primary, of the witness hosts."""
+        """Return the certificate expiry of this server's sidecar and, on the primary, of each witness host."""
         seen = self._local_state.read()[0]
         rows = schema.query_if_exists(local, schema.SELECT_TERM, within=WITHIN)
         if seen is None or not rows:

@@ -38,7 +38,10 @@ _WAKE_UP = f"""INSERT INTO {SCHEMA}.heartbeat (server_uuid, term, sequence, writ
 
 
 class LostAcknowledgement(Worker):
-    """Queries the local server only while it can commit, and has no recent heartbeat."""
+    """The thread that detects a lost acknowledgement, and ends the wait for it.
+
+    It queries the local server only while that server can commit but has no recent heartbeat.
+    """
 
     def __init__(
         self,

@@ -22,11 +22,13 @@ _AGE_RESOLUTION = 1.0
 
 @dataclasses.dataclass(frozen=True)
 class Wait:
-    """A server without a recent heartbeat.
+    """The state of a server that has no recent heartbeat.
 
-    ``seconds``: since the last acknowledged heartbeat was sent, or since ``may_wait``. ``is_first``: the latter, so
-    a commit may have waited for longer. ``sessions``: those that wait for an acknowledgement. ``dump_ages``: of the
-    binlog dump threads by ID, in whole seconds. ``confirmed``: k replicas report that they receive from this server.
+    :param seconds: the time since the last acknowledged heartbeat was sent, or since ``may_wait`` became true.
+    :param is_first: ``seconds`` counts from ``may_wait``, so a commit may have waited for longer.
+    :param sessions: the number of sessions that wait for an acknowledgement.
+    :param dump_ages: the age of each binlog dump thread, by ID, in whole seconds.
+    :param confirmed: k replicas report that they receive from this server.
     """
 
     seconds: float

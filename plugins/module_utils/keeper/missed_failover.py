@@ -27,7 +27,10 @@ POLL_EVERY = 2.0
 
 
 def _was_left_running(local: Sample) -> bool:
-    """Return whether it is a replica that no operator has stopped. An interrupted promotion removes its source."""
+    """Return whether the local server is a replica that no operator has stopped.
+
+    A replica without a source also counts, because an interrupted promotion removes the source.
+    """
     return local.applier == ON or (not local.source_uuid and local.primary_uuid != local.server_uuid)
 
 

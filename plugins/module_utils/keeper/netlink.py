@@ -22,7 +22,7 @@ _TIMEOUT = 0.5
 
 
 def assign(vip: Vip, lifetime: int) -> None:
-    """Do what ``address.add_command`` does."""
+    """Add the VIP to its interface or renew its lifetime, as ``address.add_command`` does."""
     flags, preferred = (_IFA_F_NODAD, 0) if vip.address.version == 6 else (0, lifetime)
     body = _IFADDRMSG.pack(_family(vip), vip.prefix, flags, 0, socket.if_nametoindex(vip.interface))
     lifetimes = struct.pack("=IIII", preferred, lifetime, 0, 0)

@@ -63,9 +63,11 @@ def _is_offered(status: Mapping[str, Any], test: str) -> bool:
 
 
 class SelfCheck(Worker):
-    """``tests``: by name (``write_port``, ``health``, or a VIP), each returning why it failed, or "".
+    """The thread that runs the keeper's self-tests and publishes its report.
 
-    ``commit_margin``: see ``lease.Timing``. ``other_problems`` returns those that other threads have found.
+    :param tests: the tests by name (``write_port``, ``health``, or a VIP). Each returns why it failed, or "".
+    :param commit_margin: see ``lease.Timing``.
+    :param other_problems: returns the problems that other threads have found.
     """
 
     def __init__(

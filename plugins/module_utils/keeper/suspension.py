@@ -27,7 +27,7 @@ class Suspension:
     term: Optional[int] = None
 
     def seconds_left(self, facts: lease.Facts, timing: lease.Timing) -> float:
-        """Return for how long they may still be kept; 0 if they must be reset."""
+        """Return for how many seconds the connections may still be kept; 0 if they must be reset."""
         claim, seen = lease.claim(dataclasses.replace(facts, stopping=False), timing), facts.seen
         if claim.standing != lease.ENTITLED and claim.code not in _LACKS_EVIDENCE:
             return 0.0

@@ -22,7 +22,7 @@ _ALIVE_WITHIN = 5.0
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """See the options of ``mysql_vip``."""
+    """The options of the module ``mysql_vip``, which documents them."""
 
     state: str
     address: str

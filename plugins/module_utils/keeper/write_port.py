@@ -29,7 +29,10 @@ class Nftables:
     """The write port in the kernel. Every method raises ``HaError``."""
 
     def __init__(self, port: WritePort, suspension: float = 0.0) -> None:
-        """:param suspension: seconds for which the kernel suspends the connections if a renewal is missed."""
+        """Store the settings of the write port, without opening it.
+
+        :param suspension: seconds for which the kernel suspends the connections if a renewal is missed.
+        """
         self.port = port
         self._suspension = suspension
         self._renewals = 0
@@ -111,7 +114,7 @@ def remove_rules() -> None:
 
 
 def run(command: Sequence[str], stdin: str = "", *, timeout: float = _TIMEOUT) -> str:
-    """Run one of ``PACKAGES`` and return its output.
+    """Run one of the programs in ``PACKAGES``, and return its output.
 
     :raises HaError: ``write_port_unavailable``.
     """

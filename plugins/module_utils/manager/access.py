@@ -22,7 +22,10 @@ class Https(NamedTuple):
 
 
 def parse_tokens(document: Document, tokens: Mapping[str, Any], shared: str) -> dict[str, str]:
-    """:raises HaError: ``config_invalid``."""
+    """Validate and return the named tokens. Each must differ from the others and from the ``shared`` token.
+
+    :raises HaError: ``config_invalid``.
+    """
     seen = {shared}
     for name, token in tokens.items():
         if not re.fullmatch(r"[\w.@-]{1,64}", name):
@@ -37,7 +40,10 @@ def parse_tokens(document: Document, tokens: Mapping[str, Any], shared: str) -> 
 
 
 def parse_https(document: Document, top: Mapping[str, Any]) -> Optional[Https]:
-    """:raises HaError: ``config_invalid``."""
+    """Validate and return the settings of the TLS listener, or None if none is configured.
+
+    :raises HaError: ``config_invalid``.
+    """
     if not top["https"]:
         return None
     kinds = {"address": str, "port": int, "certificate": str, "key": str}

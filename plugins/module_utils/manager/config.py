@@ -283,7 +283,10 @@ def parse(text: str, path: str = PATH, *, strict: bool = True) -> Config:
 
 
 def _refuse_control_characters(document: Document, place: KeyPath, value: Any) -> None:
-    """Check what is printed to terminals and logs, and a hook's arguments, with which it could not start."""
+    """Refuse control characters in values that are printed to terminals and logs, and NUL in the other strings.
+
+    A hook could not start with NUL in an argument. The keys ``body``, ``headers`` and ``tokens`` are not checked.
+    """
     if isinstance(value, (dict, list)):
         for key, entry in value.items() if isinstance(value, dict) else enumerate(value):
             if key not in ("body", "headers", "tokens"):
@@ -390,7 +393,10 @@ def _cluster(
 
 
 def _layout(document: Document, place: KeyPath, entry: Any) -> dict[str, Any]:
-    """Check only the types. ``mysql-ha layout`` reports a wrong place or time, which must not stop the manager."""
+    """Parse a cluster's layout settings, checking only their types.
+
+    A wrong place or round-trip time must not stop the manager; ``mysql-ha layout`` reports it.
+    """
     values = document.fields(entry, place, {}, _LAYOUT)
     for number, manager in enumerate(values["managers"] or ()):
         document.fields(manager, (*place, "managers", number), {"name": str}, _LOCATION)

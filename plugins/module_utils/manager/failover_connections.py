@@ -39,7 +39,10 @@ class _Slot:
 
 
 class FailoverConnections:
-    """``tick`` is called by the monitoring loop and never blocks. ``fail_over`` runs in a recovery's thread."""
+    """The idle connections that a failover can take over, by cluster and member.
+
+    ``tick`` is called by the monitoring loop and never blocks. ``fail_over`` runs in a recovery's thread.
+    """
 
     def __init__(
         self,

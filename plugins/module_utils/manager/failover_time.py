@@ -18,9 +18,11 @@ _SMOOTHING = 0.2
 
 
 class Replica(NamedTuple):
-    """``position``: None if it has applied the newest heartbeat. ``candidate``: a failover could elect it.
+    """One replica's progress, as input for the estimate.
 
-    ``received``: the position of its receiver, if that is what acknowledges.
+    :param position: its applier's position; None if it has applied the newest heartbeat.
+    :param candidate: a failover could elect it.
+    :param received: the position of its receiver, if the receiver is what acknowledges commits.
     """
 
     position: Optional[Position]
@@ -31,11 +33,13 @@ class Replica(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Estimate:
-    """``seconds``: what each replica needs to apply its backlog; its lag while it commits nothing.
+    """The expected duration of a failover, and the backlogs from which it was computed.
 
-    ``best``: the same for the best candidate, if one answered, plus what its replicas need to receive their backlog
-    (``unreceived``) before they can acknowledge its first commit. ``base``: the rest of a failover.
-    ``exceeded_since``: since when ``best`` is above the limit, in epoch seconds.
+    :param seconds: the time that each replica needs to apply its backlog, or its lag while it commits nothing.
+    :param best: that time for the best candidate, plus the time that its replicas need to receive their backlog
+        (``unreceived``) before they can acknowledge its first commit. None if no candidate answered.
+    :param base: the seconds that the rest of a failover takes.
+    :param exceeded_since: the Unix time since which ``best`` has been above the limit.
     """
 
     backlogs: Mapping[str, Backlog] = dataclasses.field(default_factory=dict)
@@ -50,7 +54,7 @@ class Estimate:
         return None if self.best is None else round(self.base + self.best, 1)
 
     def as_status(self, limit: float) -> dict[str, Any]:
-        """Return its keys of ``failover`` in ``api.status()``."""
+        """Return the estimate's part of the ``failover`` entry in ``api.status()``."""
         return {
             "expected_s": self.expected,
             "backlog_s": self.best,
@@ -62,7 +66,10 @@ class Estimate:
 def update(
     before: Estimate, replicas: Mapping[str, Replica], base: float, limit: float, now: float, spare: int = 0
 ) -> Estimate:
-    """``spare``: how many semi-sync replicas a new primary would have beyond k."""
+    """Return the new estimate, from the previous one and the replicas' current positions.
+
+    :param spare: how many semi-sync replicas a new primary would have beyond k.
+    """
     unreceived = {
         name: before.unreceived.get(name, Backlog()).at(each.received)
         for name, each in replicas.items()

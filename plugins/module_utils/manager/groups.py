@@ -233,7 +233,10 @@ class _Monitor:
         self._record(cause, planned=election.planned, outage=election.outage)
 
     def _record_unproven_restarts(self, snapshot: Snapshot) -> None:
-        """Record each one once, after the election that it has caused: the status shows only the newest entry."""
+        """Record each unproven restart of the group in the history, once.
+
+        It is recorded after the election that it has caused, because the status shows only the newest entry.
+        """
         primary = snapshot.nodes.get(self._primary.name)
         if primary is None or not health.commits(primary):
             return

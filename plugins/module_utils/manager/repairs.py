@@ -29,7 +29,11 @@ _FORCE_START = (START, MANAGER, "its receiver was stopped and writes were unavai
 
 
 class Repairs:
-    """``submit`` runs a task in a worker thread. ``failover_holds`` returns what would block an automatic failover."""
+    """Checks after each poll which repairs a cluster needs, and starts them.
+
+    :param submit: runs a task in a worker thread.
+    :param failover_holds: returns the reasons that would block an automatic failover.
+    """
 
     def __init__(
         self,

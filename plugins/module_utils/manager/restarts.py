@@ -12,7 +12,7 @@ from .sample import PollFailure, Sample
 
 @dataclasses.dataclass(frozen=True)
 class Restarts:
-    """Times are epoch seconds.
+    """When the members of a cluster came back after restarts. Times are epoch seconds.
 
     ``returned_at``: when a member last became reachable. ``booting_since``: since when the primary's host has been up
     without its mysqld, while all reachable semi-sync replicas have restarted too, as after a power loss.

@@ -94,7 +94,10 @@ class Sample:
 
     @property
     def is_demoted(self) -> bool:
-        """Return whether it has been made a replica. On the registered primary, a switchover stopped there."""
+        """Return whether the server has been made a replica.
+
+        If it is still the registered primary, a switchover was interrupted after demoting it.
+        """
         return not self.writable and not self.source_enabled and bool(self.receiver)
 
     @property
@@ -119,7 +122,7 @@ class Sample:
 
     @property
     def waits_in_vain(self) -> bool:
-        """Return whether it is read-only and its applier waits for more acknowledgements than it has replicas."""
+        """Return whether the server is read-only, and its applier needs more acknowledgements than it has replicas."""
         return self.source_enabled and not self.writable and not self.offline and (self.clients or 0) < self.wait_count
 
     def attached_to(self, server_uuid: str) -> bool:

@@ -14,10 +14,13 @@ from .sample import PollFailure, Sample
 
 @dataclasses.dataclass(frozen=True)
 class SchemaDamage:
-    """``record``, ``appliers``: what is wrong with them, or empty.
+    """The damage to one cluster's ``lossless_ha`` schema that the polls have shown.
 
-    ``committed``: the newest record that was seen on its own primary. A replica can have one before that commits it.
-    ``is_possible``: there is no record, or it names a replica. Only a full check can tell why.
+    :param record: what is wrong with the membership record, or empty.
+    :param appliers: what is wrong with the appliers, or empty.
+    :param committed: the newest record that was seen on the primary that it names. A replica can have a record before
+        the primary has committed it.
+    :param is_possible: there is no record, or it names a replica as the primary. Only a full check can tell why.
     """
 
     record: str = ""

@@ -93,7 +93,10 @@ def cluster_status(
 
 
 def _standby(view: View) -> Optional[dict[str, Any]]:
-    """An unreachable replica counts with its last answer. Without the primary's, the RPO is unknown."""
+    """Return the status of the standby city, from each member's last sample.
+
+    An unreachable replica counts with its last sample. An unreachable primary does not, so the RPO is then unknown.
+    """
     marks = view.watched.marks.items()
     samples = [m.sample for name, m in marks if m.sample and (name != view.verdict.primary or m.misses <= BUSY_MISSES)]
     return standby.as_status(
@@ -102,7 +105,10 @@ def _standby(view: View) -> Optional[dict[str, Any]]:
 
 
 def _schema_damage(view: View, survey: Optional[FullCheck]) -> list[str]:
-    """Return what the polls show, or else a full check. Only that can tell a dropped schema from a new cluster."""
+    """Return the schema damage that the polls show, or else the damage that the last full check found.
+
+    Only a full check can tell a dropped schema from a new cluster.
+    """
     term = view.watched.term
     checked = survey.damage if survey and (term is None or term.revision == survey.revision) else ()
     return list(view.watched.damage.findings or checked)
@@ -178,7 +184,10 @@ def _writes(view: View, survey: Optional[FullCheck]) -> dict[str, Any]:
 
 
 def _with_stall(writes: Mapping[str, Any], view: View, stall: Optional[Mapping[str, Any]]) -> dict[str, Any]:
-    """Add the stall. It is an outage also while the heartbeat commits, or the manager cannot query the primary."""
+    """Return the write status with the write stall added.
+
+    A total stall counts as an outage even while the heartbeat commits, or the manager cannot query the primary.
+    """
     found, symptom = {**writes, "stall": stall}, view.stall.symptom
     if not (stall and symptom and symptom.total) or writes["state"] in readiness.UNAVAILABLE:
         return found
@@ -250,7 +259,7 @@ def _member(view: View, name: str, now: float, monotonic: float) -> dict[str, An
 
 
 def _returning(view: View, sample: Sample) -> bool:
-    """Return whether it is an in-service old primary or new member that is yet to become a semi-sync replica."""
+    """Return whether the server is an old primary or new member, in service but not yet a semi-sync replica."""
     term = view.watched.term
     entry = next((m for m in term.members if m.server_uuid == sample.server_uuid), None) if term else None
     configured = any(m.name == sample.name and m.acknowledges for m in view.config.members)

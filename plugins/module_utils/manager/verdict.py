@@ -172,7 +172,7 @@ class MemberState:
 
     @property
     def heartbeat_stall(self) -> float:
-        """Seconds for which the heartbeat row was unchanged at the last poll."""
+        """Return the seconds for which the heartbeat row had been unchanged at the last poll."""
         return self.answer.asked_at - min(self.beat_from, self.beat_seen_at)
 
 

@@ -26,7 +26,10 @@ _SUCCESSORS = {"SET_USER_ID": ("SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER")}
 
 
 class Account(NamedTuple):
-    """``login``: a digest of its password hash and its TLS requirement."""
+    """The properties of an account that are compared.
+
+    :param login: a digest of its password hash and its TLS requirement.
+    """
 
     plugin: str
     login: str

@@ -46,7 +46,10 @@ def attach(replica: Session, source: Member, login: Login, *, alternatives: Sequ
 
 
 def attach_member(member: Session, source: Member, login: Login) -> bool:
-    """Like ``attach``. The member acknowledges nothing, and with a sync for each event would not keep up."""
+    """Attach a member to the source like ``attach``, after deferring the syncs of its relay log.
+
+    The member acknowledges nothing, and with a sync for each event it would not keep up.
+    """
     semi_sync.defer_relay_log_sync(member, within=WITHIN)
     return attach(member, source, login)
 

@@ -20,14 +20,20 @@ from .model import SEQUENCE
 
 
 def pack(checkpoint: Optional[Checkpoint]) -> str:
-    """Encode it with a checksum. In plain text, Ansible would mask a name that equals a password."""
+    """Encode a checkpoint as compressed JSON in base64, which includes a checksum.
+
+    In plain text, Ansible would mask a name that equals a password.
+    """
     if checkpoint is None:
         return ""
     return base64.b64encode(zlib.compress(json.dumps(dataclasses.asdict(checkpoint), sort_keys=True).encode())).decode()
 
 
 def unpack(text: str) -> Optional[Checkpoint]:
-    """:raises HaError: ``restore_checkpoint_broken``."""
+    """Decode a checkpoint from compressed JSON in base64. Return None for an empty text.
+
+    :raises HaError: ``restore_checkpoint_broken``.
+    """
     try:
         return Checkpoint.of(json.loads(zlib.decompress(base64.b64decode(text)))) if text else None
     except (ValueError, TypeError, zlib.error) as error:
@@ -39,7 +45,7 @@ def unpack(text: str) -> Optional[Checkpoint]:
 
 
 def choose_latest(own: Optional[Checkpoint], given: Optional[Checkpoint]) -> Optional[Checkpoint]:
-    """Return the later copy. One of another run replaces this host's."""
+    """Return the more advanced of two checkpoints. If they belong to different runs, ``given`` wins."""
     if own is None or given is None or own.run_id != given.run_id:
         return given or own
     return given if _position(given) > _position(own) else own

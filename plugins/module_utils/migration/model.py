@@ -46,7 +46,7 @@ OnProgress = Callable[[str], None]
 
 @dataclasses.dataclass(frozen=True)
 class Migration:
-    """A migration.
+    """The servers, accounts and options of one migration.
 
     :param login: the account on the source; ``admin`` and ``reader``: the collection's accounts on the members.
     :param members: the database servers.

@@ -15,10 +15,11 @@ UNCHECKED = "migration_unchecked"
 
 @dataclasses.dataclass(frozen=True)
 class Obstacle:
-    """An obstacle.
+    """A problem that prevents a migration, and how to fix it.
 
-    :param statements: SQL for the source that removes it.
-    :param name: by which an operator can accept it. Then only the cutover waits for it; otherwise the copy does too.
+    :param statements: the SQL statements that remove the obstacle when run on the source.
+    :param name: the name by which an operator can accept it. An obstacle with a name blocks only the cutover; one
+        without blocks the copy too.
     """
 
     problem: str

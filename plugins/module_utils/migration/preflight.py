@@ -32,7 +32,7 @@ _RUN = "Run on the source:"
 
 @dataclasses.dataclass(frozen=True)
 class SourceFacts:
-    """The source. Tables and accounts are quoted for SQL.
+    """The facts that were read from the migration's source. Table and account names are quoted for SQL.
 
     :param account: that of the migration; ``privileges``: its global ones.
     :param settings: its normalized values of ``settings.DEFAULTS``.

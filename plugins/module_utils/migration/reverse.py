@@ -38,7 +38,7 @@ def probe(migration: Migration) -> None:
 
 
 def start(migration: Migration) -> bool:
-    """Start the replication, wait until it has caught up, and return whether it was not running.
+    """Start replication to the source, and wait until it has caught up. Return whether it had to be started.
 
     It prefers a replica: a primary also sends transactions that a failover may drop.
     """

@@ -39,7 +39,7 @@ def copy_source(
     *,
     check_only: bool,
 ) -> dict[str, Any]:
-    """Check the source, and copy it into the temporary repository, unless that or the seeding is done.
+    """Check the source, and copy it into the temporary repository unless it is copied or the members are seeded.
 
     :param hosts: the database hosts, for ``facts.predict_member``; ``uuids``: their server UUIDs.
     :param again: the ID of an earlier run that is not to be resumed.

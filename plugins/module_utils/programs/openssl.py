@@ -10,7 +10,10 @@ from . import commands
 
 
 def run(*arguments: object, stdin: str = "") -> str:
-    """:raises HaError: ``openssl_failed``."""
+    """Run openssl with these arguments, and return its standard output.
+
+    :raises HaError: ``openssl_failed``.
+    """
     done = commands.run(["openssl", *map(str, arguments)], stdin=stdin, timeout=60)
     if done.rc:
         message = f"openssl {arguments[0]}: {done.cause}"
@@ -23,5 +26,5 @@ def expiry(certificate: str) -> float:
 
 
 def identity(certificate: str) -> str:
-    """Return what a renewal must not change."""
+    """Return a certificate's subject, issuer, public key and alternative names, which a renewal must not change."""
     return run("x509", "-noout", "-subject", "-issuer", "-pubkey", "-ext", "subjectAltName", stdin=certificate)

@@ -26,7 +26,10 @@ class CheckpointFile:
         self._path = f"{into}.json"
 
     def read(self) -> Optional[Checkpoint]:
-        """:raises HaError: ``restore_checkpoint_broken``."""
+        """Read the checkpoint of the last restore. Return None if there is none.
+
+        :raises HaError: ``restore_checkpoint_broken``.
+        """
         try:
             with open(self._path, encoding="utf-8") as file:
                 return Checkpoint.of(json.load(file))
@@ -40,7 +43,10 @@ class CheckpointFile:
             ) from error
 
     def of_run(self, run_id: str) -> Checkpoint:
-        """:raises HaError: ``restore_superseded``."""
+        """Read the checkpoint, and check that it still belongs to the restore ``run_id``.
+
+        :raises HaError: ``restore_superseded``.
+        """
         found = self.read()
         if found is None or found.run_id != run_id:
             raise HaError(

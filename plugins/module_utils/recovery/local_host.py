@@ -53,7 +53,10 @@ class LocalHost:
     state_directory: str = "/var/lib/lossless-mysql-ha/restore"
 
     def connect(self) -> Session:
-        """:raises HaError: mysqld does not answer."""
+        """Open a session as root through the local server's Unix socket.
+
+        :raises HaError: mysqld does not answer.
+        """
         return Session.connect(self.name, "localhost", 0, Login("root", unix_socket=self.socket), within=WITHIN)
 
     @contextlib.contextmanager

@@ -66,7 +66,7 @@ class HostState:
 
     @property
     def has_data(self) -> bool:
-        """Return whether wiping it could lose anything. A server that a package has just initialized has no data."""
+        """Return whether wiping the host could lose data. A server that a package has just initialized has none."""
         return self.has_files and (not self.running or self.has_tables or bool(self.gtids))
 
 

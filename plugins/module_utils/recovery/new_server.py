@@ -182,7 +182,10 @@ def first_record(checkpoint: Checkpoint, layout: Layout, primary: ServerState) -
 
 
 def enable_events(local: LocalHost, disabled: Sequence[Sequence[str]] = ()) -> tuple[list[str], list[str]]:
-    """On a writable server, enable the events except ``disabled``. Returns what ``scheduled_events.enable`` does."""
+    """Enable the scheduled events except those in ``disabled``, if the server is writable.
+
+    :returns: the same as ``scheduled_events.enable``.
+    """
     with local.session() as session:
         if not read_state(session, within=WITHIN).writable:
             return [], []

@@ -140,7 +140,10 @@ def archive(
 def _archive_applied(
     gtids: GtidSet, paths: ServerPaths, archive_settings: ArchiveSettings, now: float, apply: bool
 ) -> list[str]:
-    """Archive from the binlog. What a rewind truncated there, but could not roll back, is in that rewind's archive."""
+    """Archive errant transactions from the binlog, and return the archives that hold them.
+
+    Transactions that a rewind truncated from the binlog, but could not roll back, are already in that rewind's archive.
+    """
     try:
         return [archive_transactions(gtids, paths, archive_settings, now=now, apply=apply)]
     except HaError as error:

@@ -132,7 +132,7 @@ def _completed(file: Tail, following: Optional[Tail]) -> Iterator[tuple[Transact
 
 
 def _is_internal(transaction: Transaction) -> bool:
-    """Return whether it only changes rows of the collection's own schema, as a heartbeat does."""
+    """Return whether the transaction only changes rows of the collection's own schema, as a heartbeat does."""
     return {table.schema for table in transaction.tables} == {SCHEMA} and not transaction.statements
 
 

@@ -111,7 +111,11 @@ def _describe(index: RelayIndex, scan: Scan, repair: Repair) -> str:
 
 
 def _examine(index: RelayIndex, paths: ServerPaths) -> tuple[Scan, Repair]:
-    """Read what may be unapplied. If anything is wrong with it, read everything, and the binlog too."""
+    """Scan the relay logs and plan their repair.
+
+    At first, only the part that may be unapplied is read. If anything is wrong with it, all relay logs are read, and
+    the binlog too.
+    """
     files = index.files
     names = [os.path.basename(path) for path in files]
     passed = _passed_by_applier(paths)
@@ -131,7 +135,10 @@ def _examine(index: RelayIndex, paths: ServerPaths) -> tuple[Scan, Repair]:
 
 
 def _was_never_used(index: RelayIndex, scan: Scan) -> bool:
-    """Return whether mysqld stopped while it created the newest file, which it lists once the header is synced."""
+    """Return whether mysqld stopped while it was creating the newest relay log.
+
+    mysqld lists a file in the index only after it has synced the file's header.
+    """
     has_head = any(isinstance(part, Head) and part.file == len(index.numbers) - 1 for part in scan.parts)
     return index.intact and index.numbers[-1] not in index.listed and not has_head
 

@@ -230,7 +230,10 @@ def read(directory: str, server_uuid: str, name: str = NAME) -> Optional[Attempt
 
 
 def write(directory: str, attempt: Attempt, name: str = NAME) -> None:
-    """:raises HaError: ``record_unwritable``."""
+    """Store the record of a clone attempt as a JSON file in ``directory``.
+
+    :raises HaError: ``record_unwritable``.
+    """
     write_json(directory, name, dataclasses.asdict(attempt), "The clone was not started.")
 
 

@@ -55,7 +55,10 @@ def ended_as_replica(paths: ServerPaths, server_uuid: str) -> bool:
 
 
 def _is_membership_record(transaction: Transaction) -> bool:
-    """A former primary that has applied its successor's record is a replica, which a failover may be waiting for."""
+    """Return whether the transaction writes a membership record.
+
+    A former primary that has applied its successor's record is a replica, which a failover may be waiting for.
+    """
     return any((each.schema, each.table) == (SCHEMA, "term") for each in transaction.tables)
 
 

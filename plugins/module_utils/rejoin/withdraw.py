@@ -25,9 +25,12 @@ from .stopped_server import ServerPaths
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """``withdrawal``: set if the proof is false. ``doubts``: why clients may have received OK even if it is not.
+    """The result of checking a proven failover against the old primary's files.
 
-    ``unacknowledged``: the server's own transactions that the proof covers, if there is neither.
+    :param withdrawal: set if the proof is false.
+    :param doubts: why clients may have received OK for a dropped transaction, although the proof was not refuted.
+    :param unacknowledged: the server's own transactions that the proof shows to be unacknowledged. It is empty if there
+        is a withdrawal or a doubt.
     """
 
     withdrawal: Optional[Withdrawal] = None

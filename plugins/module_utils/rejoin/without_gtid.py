@@ -10,7 +10,10 @@ from ..server.stand_in import DIRECTORY
 
 
 def find_risks(gtids: GtidSet) -> list[Reason]:
-    """No proof covers such transactions, so only an operator may give them up."""
+    """Return a reason against discarding these GTIDs if they include stand-ins for transactions without a GTID.
+
+    No proof covers such transactions, so only an operator may accept their loss.
+    """
     found = stand_in.among(gtids)
     if not found:
         return []

@@ -53,5 +53,5 @@ class _AttachPlanner(Planner):
         return decision or Settled(self.primary.name)
 
     def _data_to_overwrite(self, state: ServerState) -> Optional[str]:
-        """Never clone here: the server has just been cloned."""
+        """Return None, so that this plan never clones: the server has just been cloned."""
         return None

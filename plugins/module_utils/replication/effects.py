@@ -53,7 +53,10 @@ class ExecutionOptions:
 
     @classmethod
     def of(cls, options: Mapping[str, Any], clone: Optional[CloneLogin] = None) -> ExecutionOptions:
-        """Build it from the options that the modules share. Modules that may clone (``CLONE_SPEC``) pass ``clone``."""
+        """Build the execution options from the options that the modules share.
+
+        :param clone: given by the modules that may clone (``CLONE_SPEC``).
+        """
         found = cls(
             options["replication_password"] or "",
             statement=options["statement_timeout"],

@@ -79,7 +79,7 @@ def _receives(state: ServerState) -> bool:
 
 
 class _ForcedPlanner(Planner):
-    """``primary`` is the survivor, also before its term has begun."""
+    """The planner of a forced promotion. ``primary`` is the survivor, even before its term has begun."""
 
     def __init__(
         self, order: Order, row: TermRow, situation: Situation, desired: DesiredState, survivor: ServerState

@@ -252,9 +252,9 @@ class _MemberPlanner(Planner):
             )
 
     def _could_undo_a_failover(self, state: ServerState) -> bool:
-        """Return whether its acknowledgements could let a demoted primary commit again.
+        """Return whether this replica's acknowledgements could let a demoted primary commit again.
 
-        They cannot if k others acknowledge already: a failover leaves fewer.
+        They cannot if k other replicas acknowledge already, because a failover leaves the old primary fewer than k.
         """
         return state.server_uuid in self.registered and len(self._active()) < self._k
 
@@ -393,7 +393,7 @@ class _MemberPlanner(Planner):
 
     # --- overridden --------------------------------------------------------------------------------------------------
     def _data_to_overwrite(self, state: ServerState) -> Optional[str]:
-        """Never clone in a member operation."""
+        """Return None, so that a member operation never clones."""
         return None
 
     def _unclaimed_accounts(self, stay: set[str]) -> tuple[str, ...]:

@@ -330,7 +330,7 @@ class Planner:
         return None
 
     def _has_manual_delay(self, state: ServerState) -> bool:
-        """Return whether its delay is in neither the inventory nor the membership record.
+        """Return whether the replica has a delay that is in neither the inventory nor the membership record.
 
         Removing such a delay would apply the whole backlog.
         """
@@ -384,7 +384,7 @@ class Planner:
         return ""
 
     def _wrong_source(self, state: ServerState) -> str:
-        """Return why its replication source is not the primary, or "" if it is."""
+        """Return why the server's replication source is not the primary, or "" if it is."""
         seen = state.receiver
         if seen is None or state.applier is None or not seen.source_host:
             return "it has no source"
@@ -624,7 +624,10 @@ class Planner:
         return None
 
     def _is_leaving(self, state: ServerState) -> bool:
-        """Return whether it is becoming a read replica and is already locked out. It stays so until deregistered."""
+        """Return whether the server is becoming a read replica, and its replication account is already locked.
+
+        The account stays locked until the server is deregistered.
+        """
         return not self._wants_acknowledger(state.name) and self._is_locked(account_of(self.desired, state))
 
     def _replacement_comes_first(self) -> bool:

@@ -38,7 +38,10 @@ def plan(
 
 
 def remaining(desired: DesiredState, step: Step) -> DesiredState:
-    """Return what is desired after a step. No state shows that a server was rebuilt."""
+    """Return the desired state after a step: a clone removes its server from ``rebuild``.
+
+    This must be tracked here, because a server's state does not show that it was rebuilt.
+    """
     if not isinstance(step, steps.Clone):
         return desired
     return dataclasses.replace(desired, rebuild=desired.rebuild - {step.name})

@@ -139,7 +139,7 @@ def check_clone_of_registered(
 
 
 def check_not_blocked(primary: ServerState, names: Sequence[str]) -> Optional[Reason]:
-    """Check that a primary without enough replicas can be the donor of these."""
+    """Check that a primary without enough replicas can be the clone donor of the members ``names``."""
     if primary.writable or primary.semi_sync.wait_sessions:
         return make_reason(
             "primary_must_restart",

@@ -26,9 +26,11 @@ NOT_VERIFIED = "it was no semi-sync replica when the membership record was repai
 
 @dataclasses.dataclass
 class LoggedTerms:
-    """``primaries``: each term in the binlog, with its primary's UUID. ``revision``: the highest that was found.
+    """What the binlog shows about the membership records.
 
-    ``damaged_at``: when a statement last destroyed tables or records; 0 if none did.
+    :param primaries: each term in the binlog, with its primary's UUID.
+    :param revision: the highest revision that was found.
+    :param damaged_at: when a statement last destroyed tables or records; 0 if none did.
     """
 
     primaries: set[tuple[int, str]] = dataclasses.field(default_factory=set)
@@ -107,7 +109,11 @@ def decide(
 
 
 def _semi_sync_replicas(situation: Situation, desired: DesiredState, primary: ServerState, k: int) -> list[ServerState]:
-    """Return those that acknowledge. If restarts have left too few, add the replicas that nothing is known against."""
+    """Return the primary's replicas that have semi-sync enabled.
+
+    If restarts have left fewer than k, add the other replicas that are meant to acknowledge and have no unverified
+    rejoin, no locked replication account and no errant transactions.
+    """
     others = [s for s in situation.observation.states.values() if s.source_uuid == primary.server_uuid]
     enabled = [s for s in others if s.semi_sync.replica_enabled or s.semi_sync.replica_active]
 

@@ -54,7 +54,10 @@ def enable_source_and_count(session: Session, k: int, *, within: float) -> int:
 
 
 def _enable_statement(session: Session, k: int, within: float) -> Statement:
-    """``enabled`` is set last: MySQL assigns in statement order."""
+    """Build the SET statement that configures and enables source-side semi-sync.
+
+    ``enabled`` is set last, because MySQL assigns the variables in statement order.
+    """
     values = {
         "rpl_semi_sync_source_wait_for_replica_count": k,
         "rpl_semi_sync_source_timeout": MAXIMUM_TIMEOUT_MS,
@@ -150,7 +153,10 @@ def defer_relay_log_sync(session: Session, *, within: float) -> None:
 
 
 def acknowledge_statement(session: Session, on: bool, *, within: float) -> Statement:
-    """It also undoes ``defer_relay_log_sync``, even that of a run that was killed."""
+    """Build the SET statement that enables or disables replica-side semi-sync.
+
+    The statement also undoes ``defer_relay_log_sync``, even that of a run that was killed.
+    """
     name = variable(session, "rpl_semi_sync_replica_enabled", within=within)
     sync = f"GLOBAL sync_relay_log = IF({_SYNC} = {DEFERRED_SYNC}, 1, {_SYNC})"
     return f"SET {sync}, GLOBAL {name} = {'ON' if on else 'OFF'}", ()

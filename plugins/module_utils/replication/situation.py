@@ -54,7 +54,7 @@ class DesiredState:
 
     @classmethod
     def of(cls, members: tuple[Member, ...], options: Mapping[str, Any], **fields: Any) -> DesiredState:
-        """Build it from the module options that describe a whole cluster."""
+        """Build the desired state from the module options that describe a whole cluster."""
         return cls(
             members,
             k=options["acknowledgements"],

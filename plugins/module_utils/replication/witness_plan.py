@@ -63,7 +63,10 @@ def reset_stale_sidecar(situation: Situation, state: ServerState, primary: Serve
 
 
 def sidecar_is_unavailable(state: ServerState) -> bool:
-    """A full sidecar resumes by itself. Restarting it needs a write, which fails on a full disk."""
+    """Return whether the server's sidecar is unreachable or full.
+
+    A full sidecar resumes by itself. Restarting it needs a write, which fails on a full disk.
+    """
     return bool(state.silent_sidecar or state.full_sidecar)
 
 
@@ -149,7 +152,10 @@ def refusals(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
 
 
 def warnings(replicas: Sequence[ServerState], primary: ServerState, *, can_begin: bool) -> Iterator[str]:
-    """Yield what a run has left undone. ``can_begin``: ``base`` is known."""
+    """Yield a warning for each witness or sidecar that the run could not bring into service.
+
+    :param can_begin: ``base``, from which a witness begins, is known.
+    """
     for state in (primary, *replicas):
         if isinstance(state.sidecar, NoAnswer):
             yield (

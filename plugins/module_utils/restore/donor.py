@@ -162,7 +162,10 @@ def _precheck(request: Request, copy: RestoredCopy) -> None:
 
 
 def check_port_free(port: int) -> None:
-    """:raises HaError: ``port_taken``."""
+    """Check that the TCP port can be bound on this host.
+
+    :raises HaError: ``port_taken``.
+    """
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

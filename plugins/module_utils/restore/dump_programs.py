@@ -21,7 +21,10 @@ _LONGEST_EPILOGUE = 1024
 
 
 def create(session: Session, defined: Sequence[Definition], *, within: float) -> None:
-    """:raises HaError: ``restore_program_failed``."""
+    """Create the stored programs and views among these definitions on the server.
+
+    :raises HaError: ``restore_program_failed``.
+    """
     for step in dump_definitions.program_steps(defined):
         try:
             if isinstance(step, Definition):

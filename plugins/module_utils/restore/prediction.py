@@ -40,7 +40,10 @@ class Prediction:
 
 
 def predict(plan: RestorePlan, target: Target, read: ReadFile) -> Prediction:
-    """:raises HaError: as ``read``."""
+    """Return the GTID set and the point in time that the plan would reach for this target.
+
+    :raises HaError: as ``read``.
+    """
     held = plan.full.gtids
     tracker = TargetTracker(target, membership(held))
     gtids, last_at = EMPTY, 0

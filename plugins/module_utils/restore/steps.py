@@ -86,7 +86,10 @@ class RestoreJob:
     def __init__(
         self, request: Request, on_progress: Callable[[str], None] = lambda _line: None, kind: str = jobs.RESTORE
     ) -> None:
-        """:param kind: the job that the restore is a part of, which decides its claim to disk space."""
+        """Open the repository, collect the facts about this host, and plan the restore.
+
+        :param kind: the job that the restore is a part of, which decides its claim to disk space.
+        """
         workers = max(request.workers, 0) or max(resources.cores(), _LEAST_WORKERS)
         self._request = dataclasses.replace(request, workers=workers)
         self._on_progress = on_progress

@@ -109,7 +109,10 @@ def _at_offset(local: datetime.datetime, written: re.Match[str]) -> datetime.dat
 
 
 def _at_abbreviation(local: datetime.datetime, abbreviation: str) -> datetime.datetime:
-    """People write CET or EST all year and mean the local time, so an abbreviation out of season is refused."""
+    """Interpret a local time in the zone of an abbreviation, and refuse it if that was not in effect then.
+
+    People write CET or EST all year and mean the local time, so in summer the time could be off by an hour.
+    """
     name = _ABBREVIATIONS[abbreviation]
     for reading in _readings(local, name):
         if reading.tzname() == abbreviation:

@@ -82,7 +82,10 @@ def unregister(cluster: Cluster, login: Login, sidecar: Sidecar) -> None:
 
 
 def record_certificate(cluster: Cluster, login: Login, sidecar: Sidecar, expiry: float) -> None:
-    """Store when its certificate expires, for the primary's audit: no other host can connect to a sidecar."""
+    """Store the expiry time of a Router's certificate in the cluster's metadata.
+
+    The primary's audit reads it there, because no other host can connect to a sidecar Router.
+    """
     attributes = f"JSON_SET(IFNULL(attributes, '{{}}'), '$.{ROUTER_CERTIFICATE}', %s)"
     with connect(cluster.primary, login, _WITHIN) as session:
         statement = f"UPDATE {METADATA}.routers SET attributes = {attributes} WHERE address = %s AND router_name = %s"

@@ -54,7 +54,11 @@ def read_layout(session: Session, named: tuple[str, str], *, within: float) -> O
 
 
 def _read_shape(session: Session, named: tuple[str, str], within: float) -> bytes:
-    """Return nothing for what is no table, or is not printed exactly: ``?`` may stand for any character."""
+    """Return the shape of a table's definition (``shape_of``), or b"" if it cannot be determined.
+
+    That is the case if the name is not a table, or if the definition contains ``?``, which may stand for any character
+    that the server could not print.
+    """
     try:
         row = session.one(f"SHOW CREATE TABLE {'.'.join(map(identifier, named))}", within=within)
     except StatementFailed as error:

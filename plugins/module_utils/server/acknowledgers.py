@@ -15,7 +15,11 @@ release refuses it."""
 
 @dataclasses.dataclass(frozen=True)
 class DumpThread:
-    """``id``: of its connection. ``uuid``: as the client states it; empty if it states none."""
+    """A thread on the primary that sends the binlog to one client.
+
+    :param id: the ID of the client's connection.
+    :param uuid: the server UUID that the client states; empty if it states none.
+    """
 
     id: int
     user: str
@@ -26,7 +30,12 @@ class DumpThread:
 
 @dataclasses.dataclass(frozen=True)
 class Acknowledgers:
-    """The dump threads that acknowledge: how many there are, of how many ``members``, and those of no member."""
+    """A summary of the dump threads that acknowledge commits.
+
+    :param threads: the number of such threads.
+    :param members: the number of members to which they belong.
+    :param foreign: the threads that belong to no member.
+    """
 
     threads: int
     members: int

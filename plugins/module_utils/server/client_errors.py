@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Errors that keep applications out while the heartbeat commits, from the server's error counters. Pure.
+"""Detect errors that keep applications out while the heartbeat commits, from the server's error counters. Pure.
 
 A wrong password or a missing privilege is not among them: the server cannot tell it from the attempt of a stranger.
 """
@@ -16,7 +16,11 @@ RECENT = 5.0
 
 
 class ClientError(NamedTuple):
-    """``statement``: the SQL that fixes or explains it. ``of_server``: another server would not raise it."""
+    """A kind of error that keeps applications out, with its cause.
+
+    :param statement: the SQL statement that fixes or explains the error.
+    :param of_server: the error is specific to this server; another server would not raise it.
+    """
 
     cause: str
     statement: str

@@ -101,7 +101,10 @@ def long_transactions(session: Session, seconds: int, *, within: float) -> list[
 
 
 def long_writers(session: Session, seconds: int, *, within: float) -> list[Row]:
-    """Like ``long_transactions``, but only those that have changed rows, or are running a write or DDL statement."""
+    """Return the long transactions that have changed rows, or are running a write or DDL statement.
+
+    Compare ``long_transactions``, which also returns those that only read.
+    """
     return processlist_query.query(session, _LONG_WRITERS, _LONG_WRITERS_BY_LOCKS, (seconds,), within=within)
 
 

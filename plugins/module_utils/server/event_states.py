@@ -30,7 +30,10 @@ _EVENTS = """SELECT EVENT_SCHEMA AS s, EVENT_NAME AS e, STATUS AS status, UNIX_T
 
 
 class Event(NamedTuple):
-    """``fresh``: it was altered in the current second, so another change would have the same time."""
+    """The state of a scheduled event on the local server.
+
+    :param fresh: the event was altered in the current second, so another change would have the same ``altered_at``.
+    """
 
     status: str
     altered_at: int
@@ -38,7 +41,10 @@ class Event(NamedTuple):
 
 
 class Record(NamedTuple):
-    """``altered_at``: None in the table of an earlier release."""
+    """The state of a scheduled event as the primary recorded it in the replicated table.
+
+    :param altered_at: None if the row comes from the table of an earlier release, which has no such column.
+    """
 
     enabled: bool
     altered_at: Optional[int]

@@ -46,7 +46,7 @@ def warnings(observation: Observation) -> list[str]:
 
 
 def as_status(report: Optional[HostReport]) -> dict[str, Any]:
-    """Return its keys of a member in the manager's status."""
+    """Return the report's part of a member's entry in the manager's status."""
     known = report or HostReport()
     return {
         "certificates": dict(known.certificates),

@@ -84,7 +84,10 @@ def manifest_paths(mysqld: str) -> list[str]:
 
 
 def inspect_host(mysqld: str, options: Sequence[str], path: str, datadir: str, unix_socket: str) -> Facts:
-    """:param options: what ``my_print_defaults mysqld`` prints."""
+    """Collect the facts about this host's keyring: the manifest, the configuration, key files and other keyrings.
+
+    :param options: what ``my_print_defaults mysqld`` prints.
+    """
     given = [(name.replace("_", "-"), value) for name, _equals, value in (each.partition("=") for each in options)]
     # mysqld loads the manifest's components before it applies basedir.
     plugins = dict(given).get("--plugin-dir") or keyring.installation(mysqld).get("plugin-dir", "")

@@ -24,7 +24,7 @@ def parse_option_file(text: str, sections: Container[str] = SECTIONS) -> dict[st
 
 
 def list_options(text: str, sections: Container[str]) -> Iterator[tuple[str, Optional[str]]]:
-    """Yield those options in their order. The value of a bare name is None."""
+    """Yield the name and value of each option in these sections, in file order. A bare name has the value None."""
     section = ""
     for line in text.split("\n"):
         line = line.strip()

@@ -73,7 +73,9 @@ class Pool:
         logins: Optional[Mapping[str, Login]] = None,
         batches: bool = False,
     ) -> None:
-        """:param logins: logins by member name, for members that do not use ``login``.
+        """Create the pool without connecting to any member.
+
+        :param logins: logins by member name, for members that do not use ``login``.
         :param batches: see ``Session.connect``.
         """
         self._batches = batches

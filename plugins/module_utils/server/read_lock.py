@@ -27,7 +27,11 @@ _PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
 
 
 class LockPolicy(NamedTuple):
-    """``long_statement``: the age in seconds of a statement that postpones the lock. ``alternative``: for the error."""
+    """How persistently to try for the global read lock.
+
+    :param long_statement: the lock is postponed while a statement has been running for this many seconds.
+    :param alternative: what the error advises the operator to use instead if all attempts fail.
+    """
 
     attempts: int
     long_statement: int

@@ -27,7 +27,7 @@ def enable(session: Session, *, within: float) -> tuple[list[str], list[str]]:
 
 
 def enable_named(session: Session, names: Iterable[Name], *, within: float) -> tuple[list[str], list[str]]:
-    """Enable those of these events that replication left disabled. Returns what ``enable`` does."""
+    """Enable each named event that replication left disabled. Return the same as ``enable``."""
     wanted = set(names)
     rows = _events(session, REPLICATED, within) if wanted else []
     return _alter(session, [row for row in rows if (row["s"], row["e"]) in wanted], "ENABLE", within)
@@ -48,7 +48,7 @@ def read_enabled(session: Session, *, within: float) -> list[Name]:
 
 
 def keep_disabled(session: Session, names: Iterable[Sequence[str]], *, within: float) -> tuple[list[str], list[str]]:
-    """Disable those of these events that exist, so that no promotion enables them. Returns what ``enable`` does."""
+    """Disable each named event that exists, so that no promotion enables it. Return the same as ``enable``."""
     wanted = {tuple(name) for name in names}
     rows = _events(session, (*ENABLED, *REPLICATED), within) if wanted else []
     return _alter(session, [row for row in rows if (row["s"], row["e"]) in wanted], "DISABLE", within)

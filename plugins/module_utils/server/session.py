@@ -200,7 +200,10 @@ def _dial(host: str, port: int, within: float) -> socket.socket:
 
 
 def _require_pymysql() -> None:
-    """:raises HaError: ``pymysql_missing``, ``pymysql_too_old``."""
+    """Check that a supported version of PyMySQL is installed.
+
+    :raises HaError: ``pymysql_missing``, ``pymysql_too_old``.
+    """
     if PYMYSQL_IMPORT_ERROR:
         raise HaError(
             "pymysql_missing",

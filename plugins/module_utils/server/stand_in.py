@@ -18,7 +18,10 @@ _FIRST = 9 * 10**18
 
 
 def for_file(server_uuid: str, file_number: int, generation: str) -> GtidSet:
-    """``generation`` tells apart files that have the same number, as before and after a clone."""
+    """Return the GTID that stands in for the transactions without a GTID in this binlog file.
+
+    :param generation: distinguishes files that have the same number, such as those from before and after a clone.
+    """
     number = _FIRST + zlib.crc32(generation.encode()) % 10**7 * 10**10 + file_number
     return GtidSet({(server_uuid, ""): [(number, number)]})
 

@@ -75,7 +75,10 @@ class Member:
 
     @property
     def promotion_obstacle(self) -> str:
-        """Return why it is never elected, to follow "NAME is"; empty if it may be while it acknowledges."""
+        """Return why the member is never elected, as text to follow "NAME is".
+
+        The result is empty if the member may be elected while it is a semi-sync replica.
+        """
         reasons = {
             "a witness": self.witness,
             "marked never_promote": self.never_promote,
@@ -88,11 +91,11 @@ class Member:
         return self.acknowledges and not self.promotion_obstacle
 
     def listens_at(self, host: str, port: int) -> bool:
-        """Return whether this is its address. A replica or a clone may use either of its ports."""
+        """Return whether the member has this host and port. A replica or a clone may use either of its ports."""
         return host == self.host and port in (self.replication_port, self.port)
 
     def with_sidecar(self, port: int) -> Member:
-        """Return it with a sidecar on this port, if it is a database server that acknowledges."""
+        """Return the member with a sidecar on this port if it is a semi-sync database server, otherwise unchanged."""
         return dataclasses.replace(self, sidecar_port=port) if port and self.acknowledges and not self.witness else self
 
 
@@ -467,7 +470,7 @@ class ServerState:
 
     @property
     def uses_sidecar(self) -> bool:
-        """Return whether its sidecar witness is to acknowledge in its place."""
+        """Return whether the server's sidecar witness is to acknowledge in its place."""
         return self.recorded_sidecar is not None and self.term is not None and self.term.acknowledgement == WITNESS
 
     @property
@@ -511,7 +514,7 @@ Listed = TypeVar("Listed", Member, ServerState)
 
 
 def database_servers(members: Iterable[Listed]) -> list[Listed]:
-    """Return those that are not witnesses."""
+    """Return the members that are not witnesses."""
     return [each for each in members if not each.witness]
 
 

@@ -115,7 +115,10 @@ class Server:
         return self._session
 
     def poll(self) -> PollResult:
-        """:raises HaError: the query failed."""
+        """Read whether the server is read-only, whether semi-sync is enabled, and how many commits wait.
+
+        :raises HaError: the query failed.
+        """
         row = self.session().one(_POLL_QUERY, within=2.0)
         return PollResult(
             answered=True,
@@ -126,7 +129,10 @@ class Server:
         )
 
     def close(self) -> None:
-        """:raises HaError: ``sql_error`` 1205 while a commit holds its lock."""
+        """Block new writes by setting ``super_read_only``.
+
+        :raises HaError: ``sql_error`` 1205 while a commit holds its lock.
+        """
         self.session().execute("SET GLOBAL super_read_only = ON", within=3.0)
 
     def set_offline(self) -> None:
@@ -137,7 +143,10 @@ class Server:
         self.session().execute("SET GLOBAL offline_mode = ON", within=2.0)
 
     def end_sessions(self) -> int:
-        """:raises HaError: the query failed."""
+        """Kill the client sessions, and return how many were ended.
+
+        :raises HaError: the query failed.
+        """
         found = client_sessions.clients(self.session(), within=2.0, with_killed=False)
         return [client_sessions.end(self.session(), client.id, within=2.0) for client in found].count(
             client_sessions.ENDED

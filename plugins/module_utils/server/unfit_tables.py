@@ -19,7 +19,11 @@ _LISTED = 50
 
 @dataclasses.dataclass(frozen=True)
 class UnfitTables:
-    """``not_innodb``: tables, as ``schema.table``. ``without_primary_key``: likewise, with the estimated row count."""
+    """The tables that are unsuitable for lossless replication, each named as ``schema.table``.
+
+    :param without_primary_key: the estimated row count of each table that has no primary key.
+    :param not_innodb: the tables of other storage engines.
+    """
 
     without_primary_key: Mapping[str, int] = dataclasses.field(default_factory=dict)
     not_innodb: tuple[str, ...] = ()

@@ -75,7 +75,10 @@ class Document:
     """A parsed configuration file: its ``data`` and the line number of each value."""
 
     def __init__(self, text: str, path: str, next_step: str) -> None:
-        """:raises HaError: ``config_invalid`` if the text is not a JSON object or has a duplicate key."""
+        """Parse the text, and record the line of each key for error messages.
+
+        :raises HaError: ``config_invalid`` if the text is not a JSON object or has a duplicate key.
+        """
         self.path = path
         self._next_step = next_step
         try:

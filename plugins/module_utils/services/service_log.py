@@ -111,7 +111,10 @@ def log(priority: int, text: str) -> None:
 
 
 def write_in_background() -> None:
-    """Never let ``log`` block from now on. journald stops reading when its disk hangs."""
+    """Write the log in the background from now on, so that ``log`` never blocks.
+
+    journald stops reading when its disk hangs.
+    """
     (direct,), handler = _WITH_PRIORITY.handlers, BackgroundHandler(2)
     handler.setFormatter(direct.formatter)
     _WITH_PRIORITY.handlers = [handler]

@@ -30,7 +30,11 @@ _INCLUDED = re.compile(r"^\s*!\s*include(?:dir)?\s+(.*\S)", re.MULTILINE)
 
 @dataclasses.dataclass(frozen=True)
 class Installation:
-    """``config``: the collection's option file. ``first``: the system's ``my.cnf``, which should include it."""
+    """The systemd unit, the program and the option files of the local MySQL server.
+
+    :param config: the collection's option file.
+    :param first: the system's ``my.cnf``, which should include ``config``.
+    """
 
     unit: str
     mysqld: str
@@ -40,9 +44,12 @@ class Installation:
 
 @dataclasses.dataclass(frozen=True)
 class NextStart:
-    """``ours``: the values in the collection's file. ``by_fallback``: ``my.cnf`` does not lead to that file.
+    """How the options of mysqld's next start compare with the collection's option file.
 
-    ``paths``: a change of one of these may change the result. ``unasked``: why mysqld did not list its options.
+    :param ours: the values in the collection's file.
+    :param by_fallback: ``my.cnf`` does not lead to that file, so mysqld needs the fallback to find it.
+    :param paths: the files and directories whose change may change the result.
+    :param unasked: why mysqld did not list its options, or empty.
     """
 
     ours: dict[str, str]
@@ -75,7 +82,11 @@ def prepare(installation: Installation, unit: Unit) -> NextStart:
 
 
 def _set_fallback(installation: Installation, *, needed: bool) -> None:
-    """The unit's MYSQL_HOME makes mysqld read this file. It exists only while needed, or plugins would load twice."""
+    """Create or remove the fallback option file, which includes the directory of the collection's option file.
+
+    The unit's MYSQL_HOME makes mysqld read the fallback. It must exist only while it is needed, or plugins would load
+    twice.
+    """
     path = option_files.fallback_path(installation.first)
     text = f"!includedir {os.path.dirname(installation.config)}/\n"
     # After a failure, the comparison shows what is missing.

@@ -15,7 +15,7 @@ FILE = "mysqld-auto.cnf"
 
 
 def read(data_directory: str) -> dict[str, str]:
-    """Return the variables.
+    """Return the value of each persisted variable, by name.
 
     :raises HaError: ``persisted_unreadable``.
     """
@@ -23,7 +23,10 @@ def read(data_directory: str) -> dict[str, str]:
 
 
 def remove(data_directory: str, is_unwanted: Callable[[str], bool]) -> list[str]:
-    """Do what ``RESET PERSIST`` does, for a stopped server. Return the removed names. Raises like ``read``."""
+    """Remove the unwanted persisted variables of a stopped server, as ``RESET PERSIST`` would. Return their names.
+
+    It raises the same errors as ``read``.
+    """
     path = Path(data_directory, FILE)
     content = _load(path)
     found = [(group, name) for group, name in _variables(content) if is_unwanted(name)]

@@ -28,7 +28,10 @@ _UNWANTED = re.compile(r"(replicate|binlog)_(wild_)?(do|ignore|rewrite)_(db|tabl
 
 
 class Option(NamedTuple):
-    """``source``: a file, the unit, or ``PERSISTED``."""
+    """One option of mysqld, with the place where it is set.
+
+    :param source: a file, the unit, or ``PERSISTED``.
+    """
 
     name: str
     value: str
@@ -37,7 +40,11 @@ class Option(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """``blocks``: mysqld must not start with it. ``tuning``: no guarantee depends on it, so it may be overridden."""
+    """An option whose value at the next start would differ from the expected value.
+
+    :param blocks: mysqld must not start with this value.
+    :param tuning: no guarantee depends on the option, so it may be overridden.
+    """
 
     option: Option
     expected: str
@@ -116,7 +123,10 @@ def _holds(name: str, value: str) -> bool:
 
 
 def _unloaded_plugins(effective: Sequence[Option]) -> Iterator[Difference]:
-    """``plugin_load`` discards every ``plugin_load_add`` before it."""
+    """Yield a difference for each ``plugin_load`` that would keep the semi-sync source plugin from loading.
+
+    ``plugin_load`` discards every ``plugin_load_add`` before it.
+    """
     for position, option in enumerate(effective):
         if option.name == "plugin_load" and not any("semisync_source" in each.value for each in effective[position:]):
             yield Difference(option, UNSET)

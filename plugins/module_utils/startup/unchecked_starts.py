@@ -31,7 +31,11 @@ def record_stop(directory: str = DIRECTORY) -> None:
 
 
 def record_start(datadir: str, log_bin: str, directory: str = DIRECTORY) -> None:
-    """``log_bin``: the base name of the binlog. Without any settings, mysqld uses another one."""
+    """Record a start of the unit, and the binlog files that were written since its last stop.
+
+    :param log_bin: the base name of the binlog. The default name ``binlog`` is watched too, because a mysqld that is
+        started without any settings uses it.
+    """
     known, server_uuid = _load(directory), ""
     with contextlib.suppress(OSError):
         server_uuid = parse_option_file(read(os.path.join(datadir, "auto.cnf")), ("auto",)).get("server_uuid", "")

@@ -28,9 +28,12 @@ _DECIDES_START = re.compile(r"^\s*(Exec|(Unset)?Environment|User)", re.MULTILINE
 
 @dataclasses.dataclass(frozen=True)
 class Unit:
-    """``program`` is empty if the unit starts a script. ``paths``: the files and directories that define all this.
+    """The effective definition of mysqld's systemd unit.
 
-    ``missing_guards``: the collection's commands that it no longer runs. ``stale``: a reload may change the start.
+    :param program: the program that the unit starts; empty if it starts a script.
+    :param paths: the files and directories that define the unit.
+    :param missing_guards: the collection's commands that the unit no longer runs.
+    :param stale: a reload of systemd may change how mysqld starts.
     """
 
     name: str
@@ -44,8 +47,9 @@ class Unit:
 
 
 def read_unit(name: str, environment: Optional[Mapping[str, str]] = None) -> Unit:
-    """Ask systemd. ``environment``: that of the unit, if the caller runs in it.
+    """Read a unit's effective definition from systemd.
 
+    :param environment: the unit's environment, if the caller runs in that unit.
     :raises HaError: ``unit_unreadable``.
     """
     shown: dict[str, str] = dict.fromkeys(_PROPERTIES.split(","), "")

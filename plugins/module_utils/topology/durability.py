@@ -129,7 +129,7 @@ class DurabilityStatement:
 
 
 def format_acknowledgement(mode: str) -> str:
-    """Say where an acknowledgement is durable, such as ``on disk``."""
+    """Describe where an acknowledged transaction is stored, such as ``on disk``."""
     return "on disk, by sidecar witnesses" if mode == WITNESS else f"on {mode}"
 
 

@@ -11,7 +11,11 @@ from ..server.state import ServerState
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """Either ``observed``, the kind of evidence, or ``doubt``, why there is none."""
+    """Whether a replica is known to still have everything that it acknowledged. One of the two fields is set.
+
+    :param observed: the kind of evidence.
+    :param doubt: why there is no evidence.
+    """
 
     observed: str = ""
     doubt: str = ""

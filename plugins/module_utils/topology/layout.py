@@ -38,7 +38,10 @@ class Manager:
     city: str = ""
 
     def may_be_lost_with(self, level: str, member: Member) -> bool:
-        """Return whether it may fail with the member's host, zone or city. Where it has none set, it may be in any."""
+        """Return whether this host may fail together with the member's host, zone or city.
+
+        If its own zone or city is not set, it may be in any.
+        """
         if self.name == member.name or places.fold(self.host or self.name) == places.fold(member.host):
             return True
         pairs = zip(places.key_of(level, self), places.key_of(level, member))
@@ -156,7 +159,7 @@ def build_layout(options: Mapping[str, Any]) -> Layout:
 
 
 def _problems(layout: Layout) -> Iterator[tuple[str, str]]:
-    """Yield what no cluster can be deployed with, and the fix."""
+    """Yield each problem that makes the layout impossible to deploy, with its fix."""
     names = [m.name for m in layout.members]
     if not names or len(set(names)) < len(names):
         yield f"the servers are {', '.join(names) or 'missing'}", "List each server once, with a unique name."
@@ -260,7 +263,10 @@ def _preferred(layout: Layout, primary: Member, candidates: Sequence[Member]) ->
 
 
 def _group_loss(layout: Layout, primary: Member, place: Place, left: Sequence[Member]) -> Loss:
-    """Without a majority, ``group/recovery.py`` proves nothing until every member is back."""
+    """Return what the loss of a place does to an InnoDB Cluster, in which the members ``left`` survive.
+
+    Without a majority, ``group/recovery.py`` proves nothing until every member is back.
+    """
     if len(left) < durability.majority(len(layout.members)):
         return Loss(place, primary.name, False, BLOCKED, (NO_MAJORITY,))
     # The group expels the lost members, and then counts its majority among the others.

@@ -38,7 +38,9 @@ class Members(Pool):
         witnesses: bool = False,
         **pool_options: Any,
     ) -> None:
-        """:param logs: whether ``observe`` also reads the binlog name and filters.
+        """Create the connection pool, and choose what each poll reads.
+
+        :param logs: whether ``observe`` also reads the binlog name and filters.
         :param witnesses: whether it also reads the witnesses of the membership record. Few accounts may do that.
         """
         super().__init__(members, login, **pool_options)

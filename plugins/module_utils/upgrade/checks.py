@@ -31,7 +31,7 @@ class Definition:
 
 @dataclasses.dataclass(frozen=True)
 class Facts:
-    """One server.
+    """The facts about one server that the upgrade checks need.
 
     :param options: what ``my_print_defaults mysqld`` prints.
     :param plugins: the active plugins.

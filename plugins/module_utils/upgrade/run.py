@@ -45,7 +45,11 @@ _INDEXES = """SELECT TABLE_SCHEMA AS parent_schema, TABLE_NAME AS parent, INDEX_
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """``due``: the server does not run the target series yet. ``warnings``: the reasons that were accepted."""
+    """The result of an upgrade check that found no obstacle.
+
+    :param due: the server does not run the target series yet.
+    :param warnings: the objections that were accepted.
+    """
 
     version: str
     due: bool

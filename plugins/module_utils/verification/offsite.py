@@ -24,7 +24,10 @@ _NEXT_STEP = "Take a full backup, wait for its upload, and verify again. Check t
 
 
 def verify(request: run.Request, on_progress: run.Logger) -> run.Outcome:
-    """:raises HaError: the download failed or is incomplete, which is recorded too; and as ``run.verify``."""
+    """Verify the backup that was downloaded from the off-site copy, and record the verdict.
+
+    :raises HaError: the download failed or is incomplete, which is recorded too; and as ``run.verify``.
+    """
     repository = Repository.open(request.directory, request.cluster)
     directory = os.path.join(request.directory, trial_download.REPOSITORY)
     try:

@@ -113,7 +113,11 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """``report``: the result, see docs/restore.md; ``compared``: the consistency check's report, if it ran."""
+    """The result of verifying a backup.
+
+    :param report: the verification report; see docs/restore.md.
+    :param compared: the consistency check's report, if the check ran.
+    """
 
     report: dict[str, Any]
     compared: Optional[dict[str, Any]] = None
@@ -371,7 +375,10 @@ class _Run:
             yield copy, members
 
     def _require_same_timeline(self) -> None:
-        """:raises HaError: the cluster was rebuilt meanwhile, so that differences say nothing about the backup."""
+        """Check that the cluster is still on the timeline that was restored.
+
+        :raises HaError: the cluster was rebuilt meanwhile, so that differences say nothing about the backup.
+        """
         current = Lineage(repository_reader.read(Repository.open(self._request.directory))).current
         if current != self._restored.get("timeline", current):
             raise HaError(
@@ -397,7 +404,10 @@ class _Run:
         return source
 
     def _wait_for_replica(self, replica: Session) -> None:
-        """The archived binlog comes from the primary, so the copy may be ahead of a replica."""
+        """Wait until the replica has executed everything that the restored copy has.
+
+        The archived binlog comes from the primary, so the copy may be ahead of a replica.
+        """
         timeout = self._request.limits.catch_up
         if not wait_executed(replica, str(self._reached), timeout=timeout, statement=self._request.timeouts.statement):
             raise HaError(

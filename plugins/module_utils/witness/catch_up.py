@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding when a witness that may have forgotten has everything again.
+"""Decide when a witness that may have lost acknowledged transactions has received them all again.
 
 Whatever it acknowledged is in its primary's binlog. There it is either committed (``gtid_executed``), or still waits
 for another replica (``gtid_owned``). So the witness has caught up once it has both sets, as read after the loss.
@@ -25,7 +25,7 @@ _EXECUTED = (
 
 
 class CatchUp:
-    """Queries the source only while the witness may have forgotten."""
+    """Checks whether the witness has caught up. It queries the source only while ``forgotten`` is set."""
 
     def __init__(self, witness: Witness) -> None:
         self._witness = witness
@@ -34,7 +34,11 @@ class CatchUp:
         self._target: Optional[GtidSet] = None
 
     def poll(self) -> None:
-        """:raises HaError, OSError:"""
+        """Clear the witness's ``forgotten`` mark if it has received everything that its primary had logged.
+
+        :raises HaError: the primary cannot be queried.
+        :raises OSError: the witness's files cannot be updated.
+        """
         witness = self._witness
         progress, source = witness.progress, witness.orders.source
         needed = witness.forgotten and progress.state == ON

@@ -25,10 +25,13 @@ LONGEST_HEARTBEAT = 2048
 
 @dataclasses.dataclass(frozen=True)
 class Checkpoint:
-    """``synced``, ``committed_at``: the GTID and commit time of the last synced transaction.
+    """What a witness must remember about its receiver across a restart.
 
-    ``queued_at``: the last transaction arrived no earlier. ``contact_until``: the last contact was no later.
-    ``heartbeat``: the out-of-band heartbeat. ``damaged_file``: see ``Tail.damaged_file``.
+    :param synced: the GTID of the last synced transaction; ``committed_at`` is its commit time.
+    :param queued_at: the earliest time at which the last transaction can have arrived.
+    :param contact_until: the latest time at which the last contact with the source can have been.
+    :param heartbeat: the out-of-band heartbeat.
+    :param damaged_file: see ``Tail.damaged_file``.
     """
 
     synced: str = ""
@@ -42,10 +45,16 @@ class Checkpoint:
 
 
 class CheckpointFile:
-    """``stored``: the newest durable checkpoint. ``unreadable``: the file exists, and has none. Not thread-safe."""
+    """The checkpoint on disk, in two slots with checksums that are overwritten in turn. Not thread-safe.
+
+    ``stored`` is the newest durable checkpoint. ``unreadable`` is true if the file exists but has no valid slot.
+    """
 
     def __init__(self, directory: str) -> None:
-        """:raises OSError:"""
+        """Load the newest valid checkpoint, if the file exists.
+
+        :raises OSError:
+        """
         self._path = os.path.join(directory, NAME)
         self._sequence, self.stored, self.unreadable = 0, Checkpoint(), False
         try:
@@ -58,7 +67,10 @@ class CheckpointFile:
             self._sequence, self.stored = max(slots, key=lambda slot: slot[0])
 
     def store(self, checkpoint: Checkpoint) -> None:
-        """:raises OSError:"""
+        """Write the checkpoint durably over the older slot, unless it is already stored.
+
+        :raises OSError:
+        """
         if checkpoint == self.stored and self._sequence:
             return
         sequence = self._sequence + 1

@@ -61,7 +61,10 @@ class ClientSession:
     """A client that has logged in."""
 
     def __init__(self, witness: Witness, locks: Locks, client: wire.Wire, role: str, who: Mapping[str, object]) -> None:
-        """:param who: its ``thread``, ``user`` and ``host``."""
+        """Start the session of a client that has logged in with this role.
+
+        :param who: the client's ``thread``, ``user`` and ``host``.
+        """
         self._witness = witness
         self._locks = locks
         self._wire = client

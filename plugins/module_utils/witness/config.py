@@ -26,9 +26,11 @@ _OPTIONAL = {
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``login``: the account that reads the database servers. ``server``: a sidecar's own database server.
+    """The settings of one witness.
 
-    ``server_id``: a sidecar has that of its database server, so that the primary counts the two as one replica.
+    :param server_id: a sidecar uses the ID of its database server, so that the primary counts the two as one replica.
+    :param login: the account with which the witness reads the database servers.
+    :param server: the host and port of a sidecar's own database server.
     """
 
     server_id: int

@@ -29,14 +29,17 @@ _STATUS_WAIT, _CHECKPOINT_WAIT = 0.05, 0.5
 
 
 class Witness:
-    """The methods raise ``OSError`` if the disk fails.
+    """The state of a running witness, and the commands that change it. The methods raise ``OSError`` if the disk fails.
 
-    ``heartbeat``: the last out-of-band heartbeat. ``waits_for``: see ``WitnessTail``. Changes set ``changed``.
-    ``forgotten``: why it must catch up before it counts again.
+    ``heartbeat`` is the last out-of-band heartbeat. For ``waits_for``, see ``WitnessTail``. ``forgotten`` is the reason
+    why the witness must catch up before a failover counts it again, or empty. Changes set the event ``changed``.
     """
 
     def __init__(self, config: Config) -> None:
-        """:raises HaError: ``witness_damaged``."""
+        """Load the witness's orders, checkpoint and stored transactions from its directory.
+
+        :raises HaError: ``witness_damaged``.
+        """
         self.config = config
         self.orders = stored.load(config.directory)
         self._checkpoints = CheckpointFile(config.directory)
@@ -63,7 +66,10 @@ class Witness:
 
     @property
     def source_id(self) -> int:
-        """Return its server_id as a source. A sidecar's own server would refuse a source with the same one."""
+        """Return the server_id that the witness uses as a source.
+
+        It differs from the configured one, because a sidecar's own server would refuse a source with the same ID.
+        """
         return (self.config.server_id + (1 << 31)) % 0xFFFFFFFF + 1
 
     def resume(self) -> None:
@@ -188,7 +194,7 @@ class Witness:
             self._receiver.start()
 
     def stop(self) -> None:
-        """Freeze: receive and acknowledge nothing until ``start`` or ``follow``, also after a restart."""
+        """Stop receiving and acknowledging until ``start`` or ``follow`` is called, even across a restart."""
         with self._command():
             self.close()
             self._may_resume = True

@@ -37,7 +37,11 @@ class Source:
 
 @dataclasses.dataclass(frozen=True)
 class Orders:
-    """``version``: of the last source. ``term``: the newest membership record that it has received, as a table row."""
+    """The witness's persistent state: its UUID, the source to follow, and whether to acknowledge.
+
+    :param version: the MySQL version of the last source.
+    :param term: the newest membership record that the witness has received, as a table row.
+    """
 
     server_uuid: str
     source: Optional[Source] = None

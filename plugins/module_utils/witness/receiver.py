@@ -136,7 +136,9 @@ class Receiver(threading.Thread):
         found: Callable[[Source, str], None],
         heard: Callable[[], None] = lambda: None,
     ) -> None:
-        """:param found: called with the source, its UUID filled in, and its version, before anything is requested.
+        """Create the thread without starting it.
+
+        :param found: called with the source, its UUID filled in, and its version, before anything is requested.
         :param heard: called after the acknowledgements, whenever the progress has changed.
         """
         super().__init__(name="receiver", daemon=True)

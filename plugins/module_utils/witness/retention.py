@@ -30,7 +30,10 @@ Address = tuple[str, int]
 
 
 class Retention(threading.Thread):
-    """Never delays the receiver. While it cannot read a server, nothing is deleted."""
+    """The thread that deletes the witness's files once they are no longer needed.
+
+    It never delays the receiver. While it cannot read a database server, it deletes nothing.
+    """
 
     def __init__(self, witness: Witness) -> None:
         super().__init__(name="retention", daemon=True)

@@ -41,7 +41,10 @@ class Server:
     """Accepts clients, each in its own thread."""
 
     def __init__(self, witness: Witness) -> None:
-        """:raises OSError: the port is taken, or the certificate is unreadable."""
+        """Load the TLS certificate, and open the listening socket.
+
+        :raises OSError: the port is taken, or the certificate is unreadable.
+        """
         settings = witness.config
         self._witness = witness
         self._locks = Locks()

@@ -34,7 +34,11 @@ _NAME = re.compile(r"witness\.(\d{6,})")
 
 @dataclasses.dataclass(frozen=True)
 class File:
-    """``previous``: all that was received before it. ``size``: the bytes that are synced."""
+    """One of the numbered files in which the witness stores transactions.
+
+    :param previous: all transactions that were received before this file.
+    :param size: the number of bytes that are synced.
+    """
 
     number: int
     previous: GtidSet
@@ -149,7 +153,7 @@ class Tail:
             forgotten.record(self.directory, f"its files end before {lost}, which it had synced")
 
     def _save_remainder(self, stream: BinaryIO, file: File, start: int, lost: GtidSet) -> None:
-        """Save what is about to be cut, and record if that may have been acknowledged."""
+        """Save the bytes that are about to be truncated, and record if they may hold acknowledged transactions."""
         end = salvage.data_end(stream, start, file.size)
         if end == start:
             self._record_if_lost(lost)
@@ -330,6 +334,10 @@ class Tail:
 
 
 def write_index(directory: str, base: GtidSet, newest: int) -> None:
-    """Record what counts as received while there is no file, and the number of the last file, which must not vanish."""
+    """Write the tail's index file durably.
+
+    :param base: the transactions that count as received while there is no file.
+    :param newest: the number of the last file, which must not vanish.
+    """
     text = json.dumps({"base": str(base), "newest": newest})
     durable_file.replace(os.path.join(directory, INDEX), text + "\n").close()

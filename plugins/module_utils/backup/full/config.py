@@ -24,7 +24,11 @@ _MISSING_HINT = "Run the backup role, which writes this file."
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``schedule``: the name under which results are recorded; ``tries``: attempts per scheduled run."""
+    """The settings of one backup schedule.
+
+    :param schedule: the name under which results are recorded.
+    :param tries: the number of attempts per scheduled run.
+    """
 
     schedule: str
     members: tuple[Member, ...]

@@ -29,7 +29,10 @@ def text(definitions: Iterable[Definition]) -> bytes:
 
 
 def parse(found: bytes) -> list[Definition]:
-    """:raises HaError: ``manifest_broken``."""
+    """Parse the definitions file of a logical backup, which has one JSON object per line.
+
+    :raises HaError: ``manifest_broken``.
+    """
     try:
         return [Definition.from_dict(json.loads(line)) for line in found.splitlines()]
     except (ValueError, TypeError, KeyError, AttributeError) as error:

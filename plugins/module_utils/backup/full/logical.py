@@ -140,14 +140,20 @@ def _progress_line(job: BackupJob, tool: str, written: int, seconds: float) -> s
 
 
 def _write(job: BackupJob, name: str, text: bytes) -> None:
-    """:raises OSError:"""
+    """Write a file into the backup's directory.
+
+    :raises OSError:
+    """
     handle = durable_file.open_file(os.path.join(job.directory, name), os.O_WRONLY | os.O_CREAT)
     with open(handle, "wb") as file:
         file.write(text)
 
 
 def _compare(tables: Sequence[Table], written: Mapping[tuple[str, str], int]) -> None:
-    """:raises HaError: ``copy_incomplete``."""
+    """Check that the dump tool wrote as many rows of each table as were counted on the server.
+
+    :raises HaError: ``copy_incomplete``.
+    """
     differing = {
         f"{each.schema}.{each.table}": {"there": each.rows, "written": written.get((each.schema, each.table), 0)}
         for each in tables
@@ -393,9 +399,10 @@ def mydumper(job: BackupJob) -> BackupResult:
 
 
 def _check_partitions(session: Session, within: float) -> None:
-    """MySQL parses partition bounds in the character set of the session that opens a table, and caches the result.
+    """Refuse to run mydumper if it would make the source misread the partition bounds of a table.
 
-    After mydumper, which connects in the character set binary, the source would reject or misplace rows of a table with
+    MySQL parses partition bounds in the character set of the session that opens a table, and caches the result. After
+    mydumper, which connects in the character set binary, the source would reject or misplace rows of a table with
     non-ASCII bounds on a column that is not UTF-8, until FLUSH TABLES.
 
     :raises HaError: ``copy_incomplete``.
@@ -411,7 +418,9 @@ def _check_partitions(session: Session, within: float) -> None:
 
 
 def _check_schema_names(schemas: Sequence[str]) -> None:
-    """mydumper 0.10 selects each schema in the character set binary, in which the server misreads a non-ASCII name.
+    """Refuse schema names that are not ASCII, because mydumper cannot dump those schemas.
+
+    mydumper 0.10 selects each schema in the character set binary, in which the server misreads a non-ASCII name.
 
     :raises HaError: ``copy_incomplete``.
     """

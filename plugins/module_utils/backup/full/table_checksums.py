@@ -153,7 +153,10 @@ def tables(
 
 
 def layout(session: Session, schema: str, name: str, *, within: float) -> Layout:
-    """:raises HaError: ``table_gone``."""
+    """Read the layout of a table that must still exist.
+
+    :raises HaError: ``table_gone``.
+    """
     found = read_layout(session, (schema, name), within=within)
     if found is None:
         raise HaError(

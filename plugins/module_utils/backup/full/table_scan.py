@@ -19,7 +19,11 @@ _WHOLE = Range(None, None)
 
 
 class TableScan:
-    """One thread takes ranges until ``is_split``, and any thread reads them. The last one calls ``on_done``."""
+    """The scan of one table, divided into key ranges.
+
+    One thread takes ranges until ``is_split`` is true, and any thread may read them. The thread that finishes the last
+    range calls ``on_done``.
+    """
 
     def __init__(
         self, schema: str, name: str, layout: Layout, checksum: bool, within: float, on_done: Callable[[Table], None]

@@ -82,7 +82,7 @@ class ToolProcess:
         return self.process.pid
 
     def has_begun(self) -> bool:
-        """See ``snapshot.Program``."""
+        """Return whether the tool's log shows that it has begun; see ``snapshot.Program``."""
         with open(self._log_path, encoding="utf-8", errors="replace") as file:
             return bool(self._begun.search(file.read()))
 
@@ -103,13 +103,19 @@ class ToolProcess:
             self.process.send_signal(signal.SIGCONT)
 
     def wait_for_success(self) -> None:
-        """:raises HaError: ``backup_program_failed``."""
+        """Wait for the tool to exit, and check its exit status.
+
+        :raises HaError: ``backup_program_failed``.
+        """
         code = self.process.wait()
         if code:
             raise self._failed(code)
 
     def still_runs(self) -> bool:
-        """:raises HaError: ``backup_program_failed``."""
+        """Return True while the tool runs, and False once it has exited successfully.
+
+        :raises HaError: ``backup_program_failed``, if it has exited with an error.
+        """
         code = self.process.poll()
         if code:
             raise self._failed(code)

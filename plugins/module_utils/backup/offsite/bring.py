@@ -121,7 +121,10 @@ class RepositoryDownload:
         trust: Optional[Trust] = None,
         space: Optional[DiskSpace] = None,
     ) -> None:
-        """:param space: the disk space to use, by default that of a restore."""
+        """Prepare the download of a cluster's off-site copy into ``directory``.
+
+        :param space: the disk space that the download may use; by default, as much as a restore may use.
+        """
         self._trust = trust or Trust()
         self._space = space
         self._repository = Repository(directory, cluster)
@@ -386,7 +389,10 @@ class RepositoryDownload:
         return size
 
     def _require_disk_space(self, needed: int) -> None:
-        """:raises HaError: ``offsite_no_room``."""
+        """Check that ``needed`` bytes are free in addition to the reserved space.
+
+        :raises HaError: ``offsite_no_room``.
+        """
         space = self._space or DiskSpace(self._repository, RESTORE, self._repository.directory)
         free, reserved = space.free(), space.reserved()
         if needed > max(free - reserved, 0):

@@ -24,10 +24,11 @@ _REMOTE_PATH = re.compile(r"[\w.+@-][\w.+@ -]*:[^\0\r\n]*")
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``again``: seconds after which an uploaded file is read back and verified again; 0: never.
+    """The settings of the off-site copy.
 
-    ``rpo``: seconds by which the off-site binlog may lag; 0: the open binlog file is not copied.
-    ``public_keys``, ``accept_partial``: see ``remote_contents.Trust``.
+    :param again: seconds after which an uploaded file is read back and verified again; 0 for never.
+    :param rpo: seconds by which the off-site binlog may lag. With 0, the open binlog file is not copied.
+    :param public_keys: see ``remote_contents.Trust``, also for ``accept_partial``.
     """
 
     cluster: str

@@ -59,8 +59,11 @@ class OffsiteCopy:
         report_progress: ReportProgress = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """:param again: seconds after which an uploaded file is read back and verified again; 0: never.
-        :param rpo: unless 0, the binlog is left to ``follow``.
+        """Prepare a run that uploads the repository to the remote.
+
+        :param again: seconds after which an uploaded file is read back and verified again; 0 for never.
+        :param rpo: seconds by which the off-site binlog may lag. Unless it is 0, this run uploads only the full
+            backups, and ``follow`` uploads the binlog.
         """
         self._repository = repository
         self._remote = remote
@@ -154,7 +157,7 @@ class Uploader:
         return {**found, "copied": self._copied, "size": self._size, "troubles": self._troubles()}
 
     def _survey(self, survey: Survey) -> None:
-        """Upload again what the remote has expired of a retained backup, and publish what the remote can restore."""
+        """Upload the files of retained backups that the remote has expired, and publish what the remote can restore."""
         incomplete = survey.check(self._top.remote.listed, self._clock())
         for full in self._local.fulls:
             if full.name in incomplete and self._upload_files(full):
@@ -230,7 +233,10 @@ class Uploader:
         return True
 
     def _read_oldest_again(self) -> bool:
-        """Verify a batch of what is due, and return whether there was one. A backup is due with its manifest."""
+        """Verify one batch of the uploaded files that are due to be read again. Return whether any were due.
+
+        A full backup's files are checked when its manifest is due.
+        """
         before = self._clock() - self._again
         old = next(self._due(self._top, before), ()) if self._again else ()
         for backup in sorted({name.split("/")[1] for name in old if name.startswith(f"{FULL}/")}):

@@ -36,7 +36,10 @@ class Destination:
         return os.path.join(self._repository.directory, *parts)
 
     def is_repository(self) -> bool:
-        """:raises HaError: ``repository_foreign``, ``repository_newer``."""
+        """Return whether the directory already holds a repository of this cluster.
+
+        :raises HaError: ``repository_foreign``, ``repository_newer``.
+        """
         if not os.path.lexists(self._path(IDENTITY)):
             return False
         Repository.open(self._repository.directory, self._repository.cluster)
@@ -54,7 +57,10 @@ class Destination:
         return b""
 
     def require_empty(self) -> None:
-        """:raises HaError: ``offsite_target_used``."""
+        """Refuse a directory that holds unrelated files, unless a download into it has already begun.
+
+        :raises HaError: ``offsite_target_used``.
+        """
         top = self._repository.directory
         if os.path.isdir(top) and not os.path.lexists(self._path(OFFSITE, BEGUN)):
             # A killed start of a download or of a repository leaves directories without files.

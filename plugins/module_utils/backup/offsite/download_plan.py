@@ -64,7 +64,10 @@ def newest_backup(contents: Contents) -> Sequence[str]:
 
 
 def require_backup(contents: Contents) -> None:
-    """:raises HaError: ``offsite_empty``."""
+    """Refuse an off-site copy that has no complete full backup.
+
+    :raises HaError: ``offsite_empty``.
+    """
     if not contents.fulls:
         raise HaError(
             "offsite_empty",

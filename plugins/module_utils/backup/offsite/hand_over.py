@@ -24,7 +24,7 @@ from .destination import BEGUN
 
 
 def hand_over(directory: str, writer: str, readers: str, uploader: str) -> None:
-    """Do nothing unless a download has finished.
+    """Set the owners of a downloaded repository's files. Do nothing unless the download has finished.
 
     :raises OSError: also KeyError for an unknown user, and HaError as ``Repository.open``.
     """

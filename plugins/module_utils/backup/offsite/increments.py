@@ -118,7 +118,7 @@ def header(stored: str, status: Mapping[str, Any]) -> bytes:
 
 
 def parse_header(line: bytes) -> tuple[str, dict[str, Any]]:
-    """Return the arguments of ``header``.
+    """Parse a line that ``header`` built. Return the name of the stored file and the archiver's status.
 
     :raises ValueError: the line is not a header, or names a file outside its directory.
     """

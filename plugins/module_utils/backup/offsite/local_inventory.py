@@ -44,7 +44,10 @@ class LocalInventory:
         self.lost: dict[str, str] = {}
 
     def refresh(self) -> None:
-        """:raises HaError: ``archive_unreadable``."""
+        """Read the repository's full backups and its binlog index again.
+
+        :raises HaError: ``archive_unreadable``.
+        """
         self._contents = self._reader.read()
         self._manifests = {full.name: self._manifest(full.name) for full in self._contents.fulls}
         manifests = [(full, self._manifests[full.name][1]) for full in self._contents.fulls if not full.problem]
@@ -159,7 +162,10 @@ class LocalInventory:
 
     # --- full backups ------------------------------------------------------------------------------------------------
     def _manifest(self, name: str) -> tuple[tuple[int, ...], Item]:
-        """Return a manifest, with what shows that it is unchanged. It is read only once."""
+        """Return the inode, size and modification time of a backup's manifest, and the manifest as an item to upload.
+
+        The file is read again only if one of those three has changed.
+        """
         path, checksum = f"{FULL}/{name}/{manifest.MANIFEST}", hashlib.sha256()
         try:
             info = os.stat(self._path(path))

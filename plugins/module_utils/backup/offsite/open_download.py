@@ -35,8 +35,12 @@ class OpenFileDownload:
     def __init__(
         self, remote: Remote, directory: str, missing: dict[str, str], verifier: Optional[Verifier], *, encrypted: bool
     ) -> None:
-        """:param directory: see ``increments.directory_after``. ``missing``: receives the damaged increments.
-        :param verifier: the archiver's status must be signed. ``encrypted``: the file must be.
+        """List the increments on the remote, and find their newest unbroken chain.
+
+        :param directory: the remote directory of the increments; see ``increments.directory_after``.
+        :param missing: receives the name of each damaged increment, with the reason.
+        :param verifier: if it is given, the archiver's status must be signed and the binlog file encrypted.
+        :param encrypted: require an encrypted binlog file even without a verifier.
         """
         self._verifier = verifier
         self._encrypted = encrypted or verifier is not None
@@ -64,7 +68,11 @@ class OpenFileDownload:
         return None
 
     def _parse_header(self, line: bytes) -> tuple[str, dict[str, Any]]:
-        """:raises ValueError:"""
+        """Parse and check an increment's header. Return the name of the stored file and the archiver's status.
+
+        :raises ValueError: the header is invalid, belongs to another epoch, or names a file that should be encrypted
+            and is not.
+        """
         stored, status = increments.parse_header(line)
         try:
             epoch = parse_status(status).epoch

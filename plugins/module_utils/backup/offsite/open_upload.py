@@ -53,10 +53,13 @@ class _Mark:
 
 
 class OpenFileUpload:
-    """The increments of one open file after another."""
+    """Uploads the open binlog file in increments, and moves on to each new open file."""
 
     def __init__(self, remote: Remote, outgoing: str, clock: Callable[[], float]) -> None:
-        """:param outgoing: a directory for the increment that is being uploaded."""
+        """Prepare to upload increments to the remote.
+
+        :param outgoing: a local directory for the increment that is being uploaded.
+        """
         self._remote = remote
         self._outgoing = outgoing
         self._clock = clock

@@ -35,7 +35,10 @@ class Record:
     """
 
     def __init__(self, repository: Repository, backup: str = "") -> None:
-        """:param backup: open the record of that full backup's files instead."""
+        """Open the repository's record of uploaded files.
+
+        :param backup: the name of a full backup, to open the separate record of that backup's files instead.
+        """
         self._backup = backup
         self._directory = os.path.join(repository.directory, OFFSITE)
         self._path = self._path_of(backup)
@@ -60,7 +63,10 @@ class Record:
             os.close(handle)
 
     def _reopen(self) -> None:
-        """The other process may have replaced the file, and a DurableFile assumes that it is the only writer."""
+        """Reopen the record file, and forget what was read from it if it has been replaced.
+
+        The other uploading process may have replaced the file, and a DurableFile assumes that it is the only writer.
+        """
         old, self._file = self._file, durable_file.DurableFile.open(self._path, mode=0o640)
         if not os.path.sameopenfile(old.fileno(), self._file.fileno()):
             self._read, self._lines, self._offset = {}, 0, 0

@@ -69,7 +69,10 @@ class Rclone:
         self._hashes: Optional[frozenset[str]] = None
 
     def listing(self, under: str = "", without: Sequence[str] = ()) -> dict[str, int]:
-        """:raises HaError: ``offsite_failed``, ``rclone_missing``, like the other methods."""
+        """Return the size of each remote file below ``under``, by name, except in the directories ``without``.
+
+        :raises HaError: ``offsite_failed``, ``rclone_missing``, like the other methods.
+        """
         top = f"{under}/" if under else ""
         how = ["--recursive", "--files-only", "--format=sp", *(f"--exclude=/{name}/**" for name in without)]
         output = self._run("lsf", self._place + top, *how, *_FAIL_FAST, ok_codes=(0, _NOT_FOUND))
@@ -173,7 +176,10 @@ class Rclone:
             raise os_error("rclone_missing", self.command[0], error, next_step) from error
 
     def _run(self, *arguments: str, given: Sequence[str] = (), ok_codes: Sequence[int] = (0,)) -> str:
-        """:param given: restrict the command to these file names."""
+        """Run an rclone command, and return its standard output.
+
+        :param given: restrict the command to these file names.
+        """
         listed = ["--files-from-raw=-"] if given else []
         process = self._start([*arguments, *listed], subprocess.PIPE, subprocess.PIPE if given else subprocess.DEVNULL)
         try:

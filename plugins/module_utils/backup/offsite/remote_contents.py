@@ -31,10 +31,10 @@ from .remote_backups import manifest_path
 
 @dataclasses.dataclass(frozen=True)
 class Trust:
-    """What a download believes.
+    """The keys with which a download authenticates the off-site copy, and the exceptions that the operator allows.
 
-    :param public_keys: by key ID; see ``signature``.
-    :param backup: the operator has named it, so it is offered even if it should be signed and is not.
+    :param public_keys: the public keys by key ID; see ``signature``.
+    :param backup: a backup that the operator has named. It is offered even if it should be signed and is not.
     :param partial: use the binlog as far as it is valid, although the remote seems to have more.
     """
 
@@ -51,7 +51,9 @@ class RemoteContents:
     """
 
     def __init__(self, remote: Remote, cluster: str, scratch: str, trust: Trust) -> None:
-        """:param scratch: an empty directory for temporary files.
+        """Download and check the metadata of the cluster's off-site copy.
+
+        :param scratch: an empty directory for temporary files.
 
         :raises HaError: ``offsite_empty``, ``offsite_foreign``, ``offsite_damaged``, ``offsite_failed``.
         """

@@ -59,8 +59,10 @@ def assemble_log(path: str, texts: Mapping[str, bytes], is_valid: Callable[[byte
 
 @dataclasses.dataclass(frozen=True)
 class AssembledIndex:
-    """``authenticated``: a signature covers all but the last removals. ``ignored``: why, by segment.
+    """The binlog index, as reassembled from its segments on the remote.
 
+    :param authenticated: a signature covers the text, except for any removal entries at its end.
+    :param ignored: the reason why each unused segment was ignored, by segment name.
     :param beyond: the ignored segments that claim to continue the text.
     """
 
@@ -72,10 +74,11 @@ class AssembledIndex:
 
 @dataclasses.dataclass(frozen=True, eq=False)
 class _Link:
-    """A line with all that precede it. ``signed``: where the last authentic one of them ends.
+    """One line of the index, linked to the lines that precede it.
 
-    :param usable: nothing but removals follows that, which retention cannot sign.
-    :param encrypted: the last file that they list is encrypted.
+    :param signed: the offset at which the last line with a valid signature ends; 0 if there is none.
+    :param usable: only removal entries, which retention cannot sign, follow that line.
+    :param encrypted: the last binlog file that these lines list is encrypted.
     """
 
     line: bytes = b""

@@ -17,7 +17,10 @@ from .record import Record
 
 @dataclasses.dataclass(frozen=True)
 class StatusWriter:
-    """``rpo``: the configured limit in seconds; 0 if the open binlog file is not uploaded."""
+    """Computes the status of the off-site copy, and writes it to the status file.
+
+    :param rpo: the configured limit in seconds; 0 if the open binlog file is not uploaded.
+    """
 
     record: Record
     local: LocalInventory

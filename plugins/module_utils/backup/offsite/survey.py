@@ -34,7 +34,11 @@ _MOST_CONFLICTS = 20
 
 @dataclasses.dataclass(frozen=True)
 class _Checked:
-    """One backup. ``basis``: its manifest's copies and the keys; ``summary``: a manifest without its lists, or ""."""
+    """The cached result of checking one backup on the remote.
+
+    :param basis: the copies of its manifest and the key IDs. If they change, the backup is checked again.
+    :param summary: its manifest without the lists of files and tables, or "".
+    """
 
     at: float
     basis: list[str]
@@ -45,7 +49,10 @@ class _Checked:
 
 
 class Survey:
-    """Any method may raise ``OSError``, and ``HaError`` as the remote does."""
+    """Checks which backups on the remote are complete, and publishes what the remote can restore.
+
+    Any method may raise ``OSError``, and ``HaError`` as the remote does.
+    """
 
     def __init__(self, repository: Repository, remote: Remote, public_keys: Mapping[str, str]) -> None:
         self._repository = repository

@@ -45,7 +45,10 @@ class Admission:
         return self.having(entry.gtids) if isinstance(entry, Closed) else self
 
     def having(self, gtids: GtidSet) -> Admission:
-        """Return the rules once these transactions are archived: an operator may apply discarded ones again."""
+        """Return the admission rules that apply once these transactions are archived.
+
+        They no longer count as foreign then, because an operator may have applied discarded transactions again.
+        """
         if self.timeline == 1:
             return self
         return dataclasses.replace(self, foreign=self.foreign - gtids, own=self.own | (gtids - self.known))

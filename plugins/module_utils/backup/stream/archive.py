@@ -378,7 +378,10 @@ class Archive:
         self._open(part.file)
 
     def close(self) -> None:
-        """:raises HaError: ``archive_unwritable``."""
+        """Sync and close the open binlog file, and wait for the thread that finalizes the closed files.
+
+        :raises HaError: ``archive_unwritable``.
+        """
         try:
             self.sync()
         finally:
@@ -389,7 +392,10 @@ class Archive:
 
 
 def _publish(path: str, final: str) -> None:
-    """:raises OSError:"""
+    """Make a finished file read-only, and rename it durably to its final name.
+
+    :raises OSError:
+    """
     os.chmod(path, 0o440)
     os.rename(path, final)
     durable_file.sync_directory(os.path.dirname(final))

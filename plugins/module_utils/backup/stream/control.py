@@ -29,7 +29,10 @@ def status(directory: str) -> dict[str, Any]:
 
 
 def runs(unit: str) -> bool:
-    """:raises HaError: ``unit_failed``."""
+    """Return whether the systemd unit is active, starting or reloading.
+
+    :raises HaError: ``unit_failed``.
+    """
     return _systemctl("is-active", unit, check=False) in _STATES
 
 
@@ -62,7 +65,10 @@ def start(unit: str, directory: str, within: float, clock: Callable[[], float] =
 
 
 def stop(unit: str, directory: str) -> Mapping[str, Any]:
-    """:raises HaError: ``unit_failed``."""
+    """Stop and disable the archiver's unit. Return its last status, if any, with the state set to stopped.
+
+    :raises HaError: ``unit_failed``.
+    """
     _systemctl("disable", "--now", unit)
     last_status = status(directory)
     if last_status and last_status.get("state") != STOPPED:

@@ -93,7 +93,10 @@ class MysqlCliSession:
     """A session with one server through ``mysql``, with the methods that the archiver needs. Not thread-safe."""
 
     def __init__(self, program: str, login: Login, member: Member, *, within: float) -> None:
-        """:raises ConnectFailed:"""
+        """Start the ``mysql`` client, connect to the member, and check that its version is supported.
+
+        :raises ConnectFailed: the connection or the login failed, or the version is not supported.
+        """
         self._name = member.name
         self._end = f"end_{secrets.token_hex(8)}".encode()
         self._process = start(

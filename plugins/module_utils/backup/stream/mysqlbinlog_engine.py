@@ -40,18 +40,27 @@ class Clients:
     """Connects to members through the MySQL client programs. Implements ``source.Connect``."""
 
     def __init__(self, login: Login, server_id: int, program: str = "") -> None:
-        """:param program: the path of ``mysqlbinlog``, if it is not found by name."""
+        """Store the login and the server ID. The client programs are looked up on first use.
+
+        :param program: the path of ``mysqlbinlog``, if it is not found by name.
+        """
         self.login = login
         self.server_id = server_id
         self._given = program
         self._found: Optional[tuple[str, str]] = None
 
     def __call__(self, member: Member) -> Client:
-        """:raises HaError: as ``ask``."""
+        """Open a connection from which the member's binlog can be received.
+
+        :raises HaError: as ``ask``.
+        """
         return Client(member, self.ask(member), self)
 
     def ask(self, member: Member) -> mysql_clients.MysqlCliSession:
-        """:raises HaError: ``ConnectFailed``, ``backup_program_missing``, ``backup_program_unfit``."""
+        """Open an SQL session on the member through the ``mysql`` client.
+
+        :raises HaError: ``ConnectFailed``, ``backup_program_missing``, ``backup_program_unfit``.
+        """
         return mysql_clients.MysqlCliSession(self.programs()[1], self.login, member, within=WITHIN)
 
     def programs(self) -> tuple[str, str]:
@@ -72,7 +81,7 @@ class Client(Connection):
         self._clients = clients
 
     def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> PipedBinlog:
-        """As ``Connection.stream``."""
+        """Start mysqlbinlog to receive the binlog from this file and position; see ``Connection.stream``."""
         arguments = [
             "--read-from-remote-source=BINLOG-DUMP-NON-GTIDS",
             "--raw",

@@ -21,13 +21,19 @@ class Native(Connection):
     """A native connection. No statements can be run after ``stream``."""
 
     def __init__(self, login: Login, server_id: int, member: Member) -> None:
-        """:raises ConnectFailed:"""
+        """Connect to the member, without requesting its binlog yet.
+
+        :raises ConnectFailed:
+        """
         self._sql_session = Session.connect(member.name, member.host, member.port, login, within=WITHIN)
         self._server_id = server_id
         super().__init__(member, self._sql_session)
 
     def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> socket.socket:
-        """As ``Connection.stream``. The source itself sends heartbeats when it is idle."""
+        """Register as a replica, and request the binlog from this file and position; see ``Connection.stream``.
+
+        The source itself sends heartbeats when it is idle.
+        """
         replica_uuid = str(uuid.uuid5(uuid.NAMESPACE_OID, f"lossless.mysql_ha stream {self._server_id}"))
         self._sql_session.execute(protocol.prepare(HEARTBEAT), (replica_uuid, replica_uuid), within=WITHIN)
         connection = self._sql_session.take_socket()

@@ -72,7 +72,10 @@ class _Encrypted:
     """An encrypted partial file. It cannot be appended to after a restart, so its complete part is rewritten."""
 
     def __init__(self, path: str, size: int, key: bytes, source: str) -> None:
-        """:param source: the file to take ``size`` bytes from: ``path``, or the unencrypted file that it replaces."""
+        """Write a new encrypted file at ``path`` that starts with the first ``size`` bytes of ``source``.
+
+        :param source: the file to take ``size`` bytes from: ``path``, or the unencrypted file that it replaces.
+        """
         temporary = f"{path}.new"
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
@@ -119,7 +122,10 @@ class PartialBinlog:
     """One binlog file that is being received. Not thread-safe."""
 
     def __init__(self, directory: str, file: str, key: Optional[bytes] = None) -> None:
-        """:raises OSError: also HaError, as when reading a stored file."""
+        """Open or create the partial file, and keep only its valid part. With a key, the file is encrypted.
+
+        :raises OSError: also HaError, as when reading a stored file.
+        """
         self.file = file
         plain = os.path.join(directory, file + ENDING)
         self.path = plain + (ENC if key else "")

@@ -67,7 +67,10 @@ class _FinalArchiver(BinlogArchiver):
         self._primary = primary
 
     def finish(self, within: float) -> None:
-        """:raises HaError: as ``archive_remaining``."""
+        """Archive the server's remaining transactions, and give up after ``within`` seconds.
+
+        :raises HaError: as ``archive_remaining``.
+        """
         deadline = threading.Timer(within, self.stop)
         deadline.daemon = True
         deadline.start()

@@ -65,7 +65,10 @@ class BinlogArchiver:
         log: Log,
         codec: FileCodec = PLAIN,
     ) -> None:
-        """:param engine: the name of the engine that ``connect`` uses."""
+        """Prepare to archive the binlog of whichever member is the primary.
+
+        :param engine: the name of the engine that ``connect`` uses.
+        """
         self._repository = repository
         self._members = tuple(members)
         self._engine = engine

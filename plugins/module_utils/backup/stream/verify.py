@@ -30,7 +30,10 @@ ReportProgress = Callable[[str], None]
 
 @dataclasses.dataclass(frozen=True)
 class Problem:
-    """``offset``: the position in the stored file; None if the problem has no single position."""
+    """A defect that the verification found in the archived binlog.
+
+    :param offset: the position in the stored file; None if the problem has no single position.
+    """
 
     code: str
     file: str

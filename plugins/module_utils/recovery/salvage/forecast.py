@@ -16,8 +16,9 @@ from .plan import Piece, Salvage
 
 
 def predict(request: restore.Request, salvage: Salvage, timeline: int) -> restore.Prediction:
-    """Return what ``restore.predict`` will return then. ``timeline``: the current one.
+    """Return what ``restore.predict`` will return once the salvaged transactions are archived.
 
+    :param timeline: the number of the current timeline.
     :raises HaError: as ``restore.predict``.
     """
     target = request.spec.target

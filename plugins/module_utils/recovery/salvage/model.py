@@ -112,7 +112,7 @@ _LISTS = {"series": Series, "extents": Extent, "flaws": Flaw}
 
 
 def encode(value: Any) -> Any:
-    """Convert one of these values, or a list of them, to plain JSON types."""
+    """Convert one of this module's values, or a list of them, to plain JSON types."""
     if dataclasses.is_dataclass(value):
         return {field.name: encode(getattr(value, field.name)) for field in dataclasses.fields(value)}
     if isinstance(value, (list, tuple)):

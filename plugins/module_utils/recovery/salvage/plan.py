@@ -39,7 +39,11 @@ class Unusable(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Salvage:
-    """``pieces``: in commit order. ``dropped``: archived transactions that the next primary never received."""
+    """The surviving transactions to add to the archive, and those that cannot be used.
+
+    :param pieces: the transactions to add, in commit order.
+    :param dropped: the archived transactions that the next primary never received.
+    """
 
     pieces: Sequence[Piece] = ()
     unusable: Sequence[Unusable] = ()
@@ -51,7 +55,10 @@ class Salvage:
 
 
 class _Candidate(NamedTuple):
-    """``adopted``: its server wrote it as a replica, and was promoted afterwards."""
+    """A series of transactions in a surviving log that may continue the archive.
+
+    :param adopted: the log's server wrote the series as a replica, and was promoted afterwards.
+    """
 
     log: Log
     series: Series
@@ -149,7 +156,7 @@ class _History:
         return candidate.is_own and not is_primary and not candidate.adopted
 
     def _is_reused(self, series: Series) -> bool:
-        """Return whether its first GTID was recovered as a transaction that was committed at another time."""
+        """Return whether the series' first GTID was already recovered as a transaction with another commit time."""
         return not series.term and any(
             series.first <= each.gtids & self.recovered and len(each.gtids) > 1 and series.first_at > each.last_at
             for each in self._appended
@@ -164,7 +171,7 @@ class _History:
         return missing | (series.inherited - self.held)
 
     def _errant_among(self, own: GtidSet, candidate: _Candidate) -> GtidSet:
-        """Return those of a replica's own transactions that it cannot have written as primary between two terms."""
+        """Return the transactions in ``own`` that the replica cannot have written as a primary between two terms."""
         series, log = candidate.series, candidate.log
         if series.origin not in self._primaries or 0 < self._term < series.term:
             return EMPTY

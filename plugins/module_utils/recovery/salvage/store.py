@@ -51,7 +51,7 @@ def _opened(repository: Repository, codec: FileCodec) -> Iterator[Archive]:
 
 
 def update_status(repository: Repository, codec: FileCodec) -> None:
-    """Show readers what a killed writer has left in the open file."""
+    """Open and close the archive, so that its status shows what a killed writer has left in the open file."""
     with _opened(repository, codec):
         pass
 

@@ -37,7 +37,7 @@ class Selection:
 
     @property
     def whole(self) -> bool:
-        """Return whether it consists of whole schemas."""
+        """Return whether the selection consists of whole schemas."""
         return not self.names[0].table
 
     @property

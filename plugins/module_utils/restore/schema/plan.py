@@ -58,7 +58,7 @@ class TablePlan:
 
     @property
     def merge_keys(self) -> tuple[ForeignKey, ...]:
-        """Return the foreign keys that its rows must satisfy in a merge."""
+        """Return the foreign keys that the table's rows must satisfy in a merge."""
         return (self.live or self.snapshot).definition.foreign_keys
 
 

@@ -47,7 +47,10 @@ class SelectionRequest:
         return Staging(self.login, self.wanted, within=self.statement)
 
     def require_snapshot(self, primary: Staging) -> SelectionSnapshot:
-        """:raises HaError: ``recover_copy_gone``; ``recover_definition_unreadable``."""
+        """Return the definitions in the copy, after checking that they describe the requested selection.
+
+        :raises HaError: ``recover_copy_gone``; ``recover_definition_unreadable``.
+        """
         if self.snapshot is None:
             raise no_copy_error()
         if self.snapshot.names.selection != primary.selection:

@@ -84,7 +84,7 @@ class StoredObject:
 
     @property
     def identity(self) -> tuple[str, str, str]:
-        """Return what identifies it. The names of routines and events are not case-sensitive."""
+        """Return the object's kind, schema and name. Routine and event names are lower-cased: their case is ignored."""
         return self.kind, self.schema, self.name if self.kind == VIEW else self.name.lower()
 
     def statement(self, *, enabled: bool = False) -> bytes:

@@ -147,7 +147,7 @@ class Staging(PrimaryConnection):
             self.execute("RENAME TABLE " + ", ".join(f"{quote_table(old)} TO {quote_table(new)}" for old, new in moves))
 
     def drop(self, schemas: Sequence[str]) -> None:
-        """Drop those of these staging schemas that exist."""
+        """Drop each of these staging schemas that exists."""
         existing = self.schemas()
         for name in schemas:
             if name in existing:
