@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lookup that validates the collection's variables before anything is changed."""
+"""Lookup that tells whether a module of another collection is installed."""
 
 from __future__ import annotations
 
