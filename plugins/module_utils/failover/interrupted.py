@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Read-only detection of interrupted failover runs, for the manager."""
+"""Detection of interrupted failover runs, for the manager. It takes no lock and changes no journal."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class InterruptedRuns:
     def __init__(self, directory: str, *, wall: Callable[[], float] = time.time) -> None:
         self._directory = directory
         self._wall = wall
-        self._ended: set[tuple[str, int, int]] = set()
+        self._ended: dict[str, set[tuple[str, int, int]]] = {}
 
     def of(self, cluster: str) -> Optional[InterruptedRun]:
         """Return the cluster's newest unfinished run, unless a process is still working on it.
@@ -37,15 +37,23 @@ class InterruptedRuns:
         place = journal.cluster_directory(self._directory, cluster)
         if not _usable(place):
             return None
-        for name in journal.list_journals(place):
+        finished = journal.FinishedList(self._directory, cluster)
+        try:
+            return self._find(place, finished)
+        finally:
+            finished.save()
+
+    def _find(self, place: str, finished: journal.FinishedList) -> Optional[InterruptedRun]:
+        # Only the journals that are still unlisted are remembered.
+        known, self._ended[place] = self._ended.get(place, set()), set()
+        for name in finished.unlisted(journal.list_journals(place)):
             stamp, written_at = _stamp(os.path.join(place, name))
-            if stamp in self._ended:
-                continue
-            run = journal.read_run(place, name)
+            run = None if stamp in known else journal.read_run(place, name)
             if run is None:
+                finished.add(name)
                 # The journal of a run that has not begun may still grow.
                 if abs(self._wall() - written_at) >= QUIET:
-                    self._ended.add(stamp)
+                    self._ended[place].add(stamp)
                 continue
             if abs(self._wall() - written_at) < QUIET or _lock_is_held(os.path.join(place, journal.LOCK)):
                 return None

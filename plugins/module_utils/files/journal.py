@@ -24,7 +24,7 @@ import socket
 import stat
 import time
 import uuid
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError, defect
 from . import durable_file
@@ -35,8 +35,12 @@ END = "end"
 TESTIMONY = "testimony"
 LOCK = "lock"
 SUFFIX = ".jsonl"
+FINISHED = "finished"
 FORCED = "forced"
 """The record of a forced promotion, with its term."""
+
+SETTLED_AFTER = 3600.0
+"""Seconds without a write after which a finished journal is listed in the file ``finished``."""
 
 _POLL_INTERVAL = 0.05
 """Interval in seconds between attempts to take the lock file."""
@@ -93,6 +97,50 @@ def _lock(handle: int, until: float) -> None:
         time.sleep(_POLL_INTERVAL)
 
 
+class FinishedList:
+    """The file ``finished``: the names of a cluster's journals that need not be read again, one per line.
+
+    Journals are never removed, and reading thousands of them would delay a failover by seconds. The list is only a
+    cache: a journal that it lacks is read. So it is neither locked nor synced, and errors are ignored.
+    """
+
+    def __init__(self, directory: str, cluster: str) -> None:
+        self._root, self._place = directory, cluster_directory(directory, cluster)
+        self._new: set[str] = set()
+
+    def unlisted(self, names: Sequence[str]) -> list[str]:
+        """Return those of the journals that have to be read."""
+        listed: set[str] = set()
+        with contextlib.suppress(OSError):
+            handle = durable_file.open_file(os.path.join(self._place, FINISHED), os.O_RDONLY)
+            with open(handle, "rb") as file:
+                listed = set(os.fsdecode(file.read()).split("\n"))
+        return [name for name in names if name not in listed]
+
+    def add(self, name: str) -> None:
+        """Note a journal for ``save`` that was just found to hold no interrupted run, unless it may still grow."""
+        with contextlib.suppress(OSError):
+            info = os.lstat(os.path.join(self._place, name))
+            if info.st_size and time.time() - info.st_mtime >= SETTLED_AFTER:
+                self._new.add(name)
+
+    def save(self) -> None:
+        """Append the noted names to the file."""
+        names, self._new = sorted(self._new), set()
+        if not names:
+            return
+        with contextlib.suppress(OSError), contextlib.ExitStack() as opened:
+            root = os.stat(self._root)
+            mode, group = (0o660, root.st_gid) if root.st_mode & stat.S_ISGID else (0o600, None)
+            place = os.open(self._place, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
+            opened.callback(os.close, place)
+            flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT
+            handle = durable_file.open_file(FINISHED, flags, mode=mode, group=group, directory=place)
+            opened.callback(os.close, handle)
+            # The leading line break ends a line that a crash or a full disk has cut off.
+            os.write(handle, os.fsencode("".join(f"\n{name}" for name in names)))
+
+
 class Journal:
     """The journal of the current run. Call ``acquire`` first and ``release`` last. Not thread-safe."""
 
@@ -107,6 +155,8 @@ class Journal:
         self._file: Optional[DurableFile] = None
         self._mode = 0o600
         self._group: Optional[int] = None
+        self._finished = FinishedList(directory, cluster)
+        self._names_under_lock: Optional[list[str]] = None
 
     def acquire(self, wait: float = 0.0) -> None:
         """Create the directory, and lock out other runs on this host.
@@ -160,10 +210,11 @@ class Journal:
 
         :raises HaError: ``journal_damaged``, ``journal_unreadable``.
         """
-        for name in self._others():
+        for name in self._finished.unlisted(self._others()):
             found = read_run(self.directory, name)
             if found is not None:
                 return found
+            self._finished.add(name)
         return None
 
     def of_previous_run(self, what: str) -> Optional[Mapping[str, Any]]:
@@ -178,7 +229,12 @@ class Journal:
         """Return the journal file names of the other runs on this cluster, newest first."""
         if not os.path.lexists(self.directory):
             return []
-        return [name for name in list_journals(self.directory) if name != self._name]
+        if self._names_under_lock is not None:
+            return self._names_under_lock
+        names = [name for name in list_journals(self.directory) if name != self._name]
+        if self._lock is not None:  # no other run can begin
+            self._names_under_lock = names
+        return names
 
     def write(self, what: str, **values: Any) -> None:
         """Append one record and sync it to disk.
@@ -221,12 +277,14 @@ class Journal:
         return self._directory_fd
 
     def release(self) -> None:
+        if self._lock is not None:
+            self._finished.save()
         if self._file is not None:
             self._file.close()
         for handle in (self._lock, self._directory_fd):
             if handle is not None:
                 os.close(handle)
-        self._file = self._lock = self._directory_fd = None
+        self._file = self._lock = self._directory_fd = self._names_under_lock = None
 
 
 def cluster_directory(directory: str, cluster: str) -> str:

@@ -112,7 +112,7 @@ as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root to switch use
 RUN = """
 import json, os, sys
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import END, Journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.journal import END, Journal
 user, directory, run_id, *what = sys.argv[1:]
 os.umask(0o077)
 fchmod = os.fchmod
