@@ -39,6 +39,8 @@ from drills.two_phase import mutants
 from drills.two_phase import run as two_phase
 from drills.unattended import run as unattended
 from drills.unattended import upgrades
+from drills.week import run as week
+from drills.week.schedule import KINDS as WEEK_FAULTS
 from drills.withdrawal import run as withdrawal
 from drills.withdrawal.incident import CASES as WITHDRAWAL_CASES
 from drills.witness import run as witness
@@ -84,6 +86,15 @@ def _failover() -> Iterator[Drill]:
         lambda o: soak.run(_open(), o.minutes, o.seed, o.driver, o.round_seed),
         needs=CLUSTER,
         options={**_SEED, "round_seed": None, "driver": None, "minutes": 30.0},
+    )
+    yield Drill(
+        week.NAME,
+        week.DESCRIPTION,
+        MAINTENANCE,
+        lambda o: week.run(_open(), o),
+        WEEK_FAULTS,
+        week.MUTANTS,
+        options={**_SEED, "minutes": week.MINUTES},
     )
     yield Drill(
         forgetful.NAME,

@@ -2,6 +2,7 @@
 
 Each round is a scenario with its own seed, so a violation can be replayed alone. The expected outcome follows from the
 surviving servers: with k = 1 and two semi-sync replicas, a promotion happens only if the primary alone is lost.
+The cluster is repaired after each round. Whether it recovers by itself is the subject of ``drills/week``.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from drills import registry
 from drills.scenarios import SCENARIOS
+from drills.week import run as week
 from lab.ansible_core import NEWEST, OLDEST
 from lab.config import CHECKOUT
 from lab.existing_server import COVERING_SEEDS
@@ -87,6 +88,8 @@ def _drills() -> Iterator[Step]:
         if name not in (registry.MATRIX, *registry.PLAYBOOK_SCENARIOS):
             for cases in ((), *((each,) for each in drill.extra_cases)):
                 case = [f"CASE={each}" for each in cases]
+                if name == week.NAME:
+                    case.append(f"MINUTES={week.FULL_MINUTES}")
                 step = Step(drill.feature, ("drill", f"SCENARIO={name}", *case), f"{drill.feature} {drill.layout}")
                 if name in _UPGRADING:
                     step = step._replace(variables=("LAB_SUITE=bookworm", *_UPGRADE))
