@@ -59,6 +59,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "fault_points": frozenset(),
     "journal": frozenset({"base", "durable_file"}),
     "relay_log_report": frozenset({"base", "durable_file"}),
+    "forced_term": frozenset({"durable_file"}),
     "http_service": frozenset({"base"}),
     "prometheus": frozenset(),
     "service_runner": frozenset({"base"}),
@@ -80,10 +81,10 @@ PACKAGES: dict[str, frozenset[str]] = {
     "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone", "durable_file"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
-    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report"} | _HOUSEKEEPING,
+    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report", "forced_term"} | _HOUSEKEEPING,
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
-    | {"durable_file", "relay_log_report", "flow_control", "drain"}
+    | {"durable_file", "relay_log_report", "forced_term", "flow_control", "drain"}
     | _HOUSEKEEPING,
     "witness": frozenset({"base", "server", "binlog", "config_file", "durable_file", "service_runner"}),
     "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file", "service_runner"},

@@ -346,7 +346,7 @@ def _start_polling_peers(
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
     replica_poller.LocalReader(quorum, opener, connect, clock, guard).start()
     MissedFailover(local_state, opener, distant, clock, functools.partial(log, WARNING)).start()
-    TermWatch(local_state, opener, distant, clock).start()
+    TermWatch(local_state, opener, distant, clock, relay_log_report.DIRECTORY).start()
     UnreadableRelayLog(local_state, opener, clock, functools.partial(log, WARNING)).start()
     limits = flow_control.Settings(settings.max_failover_lag, settings.timing, settings.run_directory)
     inform = functools.partial(log, INFO)

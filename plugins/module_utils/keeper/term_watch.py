@@ -10,9 +10,11 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import functools
+import threading
 from typing import Callable, Optional
 
 from ..errors import HaError
+from ..files import forced_term
 from ..server.pool import in_background
 from ..server.session import Session
 from ..server.state import Member, TermRow, database_servers
@@ -29,10 +31,16 @@ class TermWatch(Worker):
     """Polls each peer in its own thread, so that one that is unreachable does not delay the others."""
 
     def __init__(
-        self, local_state: LocalState, open_session: Open, connect: Callable[[Member], Session], clock: Clock
+        self,
+        local_state: LocalState,
+        open_session: Open,
+        connect: Callable[[Member], Session],
+        clock: Clock,
+        directory: str,
     ) -> None:
         super().__init__("term-watch", open_session, clock)
         self._local_state, self._connect = local_state, connect
+        self._directory, self._storing = directory, threading.Lock()
         self._record: Optional[TermRow] = None
         self._watches: dict[Member, concurrent.futures.Future[None]] = {}
 
@@ -48,7 +56,9 @@ class TermWatch(Worker):
         if seen is None or seen.primary_uuid != seen.server_uuid:
             self._record = None
         elif self._record is None or self._record.revision != seen.revision:
-            self._record = read_term(self.session())
+            self._record = own = read_term(self.session())
+            if own and (stored := forced_term.read(self._directory, own.primary_uuid, own.term)):
+                self._local_state.put_peer_term(own.term, stored)
         self._watches = {peer: each for peer, each in self._watches.items() if not each.done()}
         for peer in database_servers(self._record.members) if self._record else ():
             if peer not in self._watches and seen and peer.server_uuid != seen.server_uuid:
@@ -61,6 +71,13 @@ class TermWatch(Worker):
                 report = read_peer(session, peer, self._clock(), within=QUERY_TIMEOUT)
                 if was_forced_since(own.term, report.term) and report.primary_uuid != own.primary_uuid:
                     self._local_state.put_peer_term(own.term, report.term)
+                    self._store(own, report.term)
                 if self._local_state.wait_for_stop(POLL_EVERY):
                     return
         self._local_state.wait_for_stop(began + POLL_EVERY - self._clock())
+
+    def _store(self, own: TermRow, peer_term: int) -> None:
+        """Keep the finding across restarts. On a full disk, the next poll tries again."""
+        with self._storing, contextlib.suppress(OSError):
+            if not forced_term.read(self._directory, own.primary_uuid, own.term):
+                forced_term.store(self._directory, own.primary_uuid, own.term, peer_term)

@@ -32,7 +32,7 @@ class Config:
     :param password: the password of the replication accounts, each named ``prefix`` plus the server_id.
     :param clone: the account for an automatic clone; None if that is off.
     :param relay_log_index: the index of the default channel; empty in the file of an earlier release.
-    :param reports: the directory of the report on the relay logs.
+    :param reports: the directory shared with the keeper, for the report on the relay logs and a forced term.
     """
 
     cluster: str

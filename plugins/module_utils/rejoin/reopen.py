@@ -12,6 +12,7 @@ import time
 from typing import Callable, Optional
 
 from ..errors import HaError
+from ..files import forced_term
 from ..replication import reopen
 from ..replication.effects import ExecutionOptions
 from ..replication.run import converge
@@ -89,6 +90,11 @@ class WriteResumer:
             self._sleep(POLL_INTERVAL)
 
     def _try_resume(self, own: ServerState, observation: Observation, term: TermRow) -> None:
+        if forced := forced_term.read(self._settings.reports, own.server_uuid, term.term):
+            self._log_once(
+                f"staying read-only: the server promoted by force in term {forced} is unreachable"
+            )
+            return
         connected = attached(own, observation, term)
         if len(connected) < term.k:
             names = ", ".join(connected) or "none"

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import forced_term
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config, reopen
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, Observation, ServerState
 from ansible_collections.lossless.mysql_ha.tests.unit.rejoin.test_gate import config_values_
@@ -128,6 +129,16 @@ def test_wait_ends_when_another_server_is_promoted(scene: Scene) -> None:
     scene.observation = [observe(no_answer(2), no_answer(3)), observe(primary(NEXT, 2), replica(NEXT, 3))]
     assert not scene.reopening.run()
     assert not scene.opened
+
+
+@pytest.mark.parametrize(("own_term", "opened"), [(ROW.term, 0), (ROW.term - 1, 1)])
+def test_a_remembered_forced_promotion_keeps_the_server_read_only(scene, tmp_path, own_term, opened):
+    forced_term.store(str(tmp_path), CLOSED.server_uuid, own_term, 2004)
+    scene.reopening._settings = dataclasses.replace(scene.reopening._settings, reports=str(tmp_path))
+    scene.observation = [*scene.observation * 5, observe(primary(NEXT, 2), replica(NEXT, 3))]
+    scene.reopening.run()
+    assert scene.opened == opened
+    assert any("promoted by force" in line for line in scene.lines) != opened
 
 
 def test_held_lock_is_awaited(scene: Scene) -> None:
