@@ -32,7 +32,7 @@ Result = Mapping[str, Any]
 
 def _describe(host: str, result: Result) -> str:
     if result.get("code") == "may_be_acknowledged":
-        return f"{host} keeps its data, and does not replicate."
+        return f"{host} keeps its data, and does not replicate. {result['evidence'].get('contents', '')}".rstrip()
     if result.get("state") == "rejoined":
         return f"{host} rejoins {result['primary']} (method: {result['way']})."
     if result.get("state") == "primary":

@@ -35,7 +35,7 @@ from ..server.session import ConnectFailed, Login
 from ..server.state import DIFFERENT, ON, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
 from ..topology.observe import Members
 from ..topology.withdrawal import Withdrawal
-from . import errant, peers, record, rewind, self_clone, stopped_server
+from . import archive_contents, errant, peers, record, rewind, self_clone, stopped_server
 from .announce import announce, build_row
 from .plan import NewPrimary, NothingToRewind, Rewind
 from .rewind import ArchiveSettings
@@ -382,6 +382,7 @@ def _proof_withdrawn(withdrawal: Withdrawal) -> HaError:
 
 
 def _may_be_acknowledged(name: str, extra: GtidSet, archived: str, why: tuple[Reason, ...]) -> HaError:
+    contents = archive_contents.describe(archived)
     return HaError(
         "may_be_acknowledged",
         f"refusing to discard {extra}: only {name} has these transactions, and clients may have received OK for them: "
@@ -390,9 +391,10 @@ def _may_be_acknowledged(name: str, extra: GtidSet, archived: str, why: tuple[Re
             "member": name,
             "gtids": str(extra),
             "archive": archived,
+            "contents": contents,
             "reasons": [reason.as_result() for reason in why],
         },
         next_step=f"This may be data loss. Review the rows in {archived or 'its binlogs'} with the data's owners"
         " (mysql-ha-decrypt FILE prints encrypted ones). To accept the loss, pass the GTID set in given_up (playbook:"
-        " -e mysql_ha_given_up=GTIDS) and run again.",
+        f" -e mysql_ha_given_up=GTIDS) and run again. {contents}".rstrip(),
     )
