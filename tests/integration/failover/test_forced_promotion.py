@@ -12,6 +12,12 @@ from waiting import eventually
 pytestmark = pytest.mark.long
 
 TABLE = ("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY)")
+NEAR, FAR = {"city": "Bonn"}, {"city": "Cork", "standby": True}
+
+
+def has_received(server, gtids):
+    received = "CONCAT_WS(',', @@gtid_executed, RECEIVED_TRANSACTION_SET)"
+    return server.value(f"GTID_SUBSET('{gtids}', {received}) FROM performance_schema.replication_connection_status")
 
 
 def placed(lossless, **roles):
@@ -23,8 +29,7 @@ def placed(lossless, **roles):
 
 
 def test_the_standby_takes_what_a_survivor_of_the_other_city_has(lossless):
-    near, far = {"city": "Bonn"}, {"city": "Cork", "standby": True}
-    (s1, _s2, s3, s4), run = placed(lossless, s1=near, s2=near, s3=far, s4=far)
+    (s1, _s2, s3, s4), run = placed(lossless, s1=NEAR, s2=NEAR, s3=FAR, s4=FAR)
     s1.sql("CREATE EVENT d.e ON SCHEDULE EVERY 1 DAY DO DO 1")
     for each in (s3, s4):
         each.sql("STOP REPLICA")
@@ -48,10 +53,7 @@ def test_a_delayed_replica_applies_everything_as_the_last_server(lossless):
     (s1, s2, s3), run = placed(lossless, s1={}, s2={}, s3={"acknowledges": False, "replication_delay": 3600})
     s1.sql("INSERT INTO d.t VALUES (1)")
     last = s1.value("@@gtid_executed")
-    received = "CONCAT_WS(',', @@gtid_executed, RECEIVED_TRANSACTION_SET)"
-    eventually(
-        lambda: s3.value(f"GTID_SUBSET('{last}', {received}) FROM performance_schema.replication_connection_status")
-    )
+    eventually(lambda: has_received(s3, last))
     s1.kill()
     s2.kill()
     done = run(mode="last_server", primary="s3")
@@ -75,3 +77,72 @@ def test_a_blocked_primary_runs_alone_until_its_replica_is_back(lossless):
     assert cluster.converge().after.term.k == 1
     s2.catches_up(s1)
     assert s2.value("COUNT(*) FROM d.t") == 2
+
+
+def test_a_backlog_is_applied_and_a_server_stopped_by_hand_catches_up(lossless):
+    """The situations of mariadb-operator 209, Orchestrator 989 and 1289, and Percona's MySQL operator 1542."""
+    (s1, s2, s3, s4), run = placed(lossless, s1=NEAR, s2=NEAR, s3={**FAR, "priority": 9}, s4=FAR)
+    s3.sql("STOP REPLICA")
+    s4.sql("STOP REPLICA SQL_THREAD")
+    s1.sql(*(f"INSERT INTO d.t VALUES ({number})" for number in range(200)))
+    last = s1.value("@@gtid_executed")
+    eventually(lambda: has_received(s4, last))
+    s1.kill()
+    s2.kill()
+    done = run(mode="promote_standby", city="Cork")
+    assert (done.get("new_primary"), done.get("k")) == ("s4", 1), done
+    s3.catches_up(s4)
+    assert [each.value("COUNT(*) FROM d.t") for each in (s3, s4)] == [200, 200]
+    assert not s4.sql("SHOW REPLICA STATUS")
+    assert not run(mode="promote_standby", city="Cork")["changed"]
+
+
+def test_a_primary_that_only_this_host_cannot_reach_is_not_replaced(lossless):
+    """The situations of repmgr 821 and Patroni 2587. The address of both active servers has a closed port."""
+    cluster, failover = lossless(4)
+    roles = {"s1": NEAR, "s2": NEAR, "s3": FAR, "s4": FAR}
+    cluster.converge(members=tuple(dataclasses.replace(m, **roles[m.name]) for m in cluster.members()))
+    members = [each.as_member(**roles[each.name]) for each in cluster.servers]
+    members = [each if each.get("standby") else {**each, "port": 33999} for each in members]
+    done = failover(mode="promote_standby", city="Cork", members=members, decided_by="Ada")
+    assert done.get("code") == "primary_alive_elsewhere", done
+    assert [each.replica()["Replica_IO_Running"] for each in cluster.servers[2:]] == ["Yes", "Yes"]
+
+
+def test_a_standby_of_one_server_serves_alone(lossless):
+    """The layout of MySQL bug 106937."""
+    (s1, s2, s3), run = placed(lossless, s1=NEAR, s2=NEAR, s3=FAR)
+    s3.catches_up(s1)
+    s1.kill()
+    s2.kill()
+    done = run(mode="promote_standby", city="Cork")
+    assert (done.get("new_primary"), done.get("k")) == ("s3", 0), done
+    s3.sql("INSERT INTO d.t VALUES (1)")
+
+
+def test_a_server_that_is_never_promoted_can_be_named_as_the_last_one(lossless):
+    """The layout of Orchestrator 1360."""
+    (s1, s2, s3), run = placed(lossless, s1={}, s2={}, s3={"never_promote": True})
+    s3.catches_up(s1)
+    s1.kill()
+    s2.kill()
+    assert run(mode="last_server", primary="s3").get("k") == 0
+    s3.sql("INSERT INTO d.t VALUES (1)")
+
+
+def test_commits_do_not_wait_for_a_returning_replica_that_is_far_behind(lossless):
+    """The situation of mysync 136."""
+    cluster, failover = lossless(2)
+    s1, s2 = cluster.servers
+    s1.sql("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, filler LONGBLOB)")
+    s2.kill()
+    assert failover(mode="last_server", primary="s1", decided_by="Ada").get("k") == 0
+    s1.sql(*(f"INSERT INTO d.t VALUES ({number}, REPEAT(RANDOM_BYTES(1024), 40))" for number in range(1500)))
+    backlog = s1.value("@@gtid_executed")
+    s2.start()
+    with ThreadPoolExecutor(1) as pool:
+        converged = pool.submit(cluster.converge)
+        eventually(lambda: converged.done() or s1.value("@@rpl_semi_sync_source_enabled"), 120)
+        behind = s2.value(f"GTID_SUBTRACT('{backlog}', @@gtid_executed)")
+        assert not behind or has_received(s2, backlog), behind
+        assert converged.result().after.term.k == 1
