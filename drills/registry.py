@@ -33,6 +33,7 @@ from drills.read_replicas import run as read_replicas
 from drills.reconcile import cases as reconcile_cases
 from drills.reconcile import mutants as reconcile_mutants
 from drills.reconcile import run as reconcile
+from drills.runbook import run as runbook
 from drills.scenarios import BY_NAME, GATE, SCENARIOS
 from drills.standby import run as standby
 from drills.two_phase import mutants
@@ -297,6 +298,7 @@ def _maintenance() -> Iterator[Drill]:
             layout,
             haproxy=name == unnoticed.NAME,
         )
+    yield Drill(runbook.NAME, runbook.DESCRIPTION, MAINTENANCE, lambda o: runbook.run(o.cases), runbook.CASES)
     yield Drill(alerts.NAME, alerts.DESCRIPTION, MAINTENANCE, lambda _o: alerts.run(_open()), needs=CLUSTER)
     for name, (description, cases) in lifecycle.DRILLS.items():
         yield Drill(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 
 from drills.core import manual
@@ -149,4 +149,8 @@ def _come_back(region: Region, old: str, fault: str) -> Iterator[Check]:
     yield eventually("returned", region.has_restarted)
 
 
-CASES = {"moves": moves, "cut_off": partial(loss, fault="city_partitioned"), "lost": partial(loss, fault="city_lost")}
+CASES: dict[str, Callable[[Stage], Iterator[Check]]] = {
+    "moves": moves,
+    "cut_off": partial(loss, fault="city_partitioned"),
+    "lost": partial(loss, fault="city_lost"),
+}

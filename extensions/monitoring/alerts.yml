@@ -9,7 +9,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: writes are unavailable or unsafe, or data was lost; an operator is needed"
           runbook: "Run mysql-ha status for the cause and the next step."
-          section: "docs/runbook.md#cluster-verdicts"
+          section: "docs/runbook.md#what-you-see"
           section_innodb_cluster: "docs/runbook.md#innodb-cluster"
       - alert: ProofWithdrawn
         expr: mysql_ha_cluster_withdrawn_proofs > 0
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "A manager is down or delayed; there is no automatic failover unless another manager is running"
           runbook: "Run systemctl status lossless-mysql-ha-manager. Until it is back, use the failover playbook."
-          section: "docs/runbook.md#emergency-failover"
+          section: "docs/runbook.md#the-manager-is-down"
       - alert: ClusterCannotFailOver
         expr: mysql_ha_cluster_failover_possible == 0
         for: 10m
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: failover is not possible; the next failure would stop writes"
           runbook: "Run mysql-ha explain CLUSTER to list the failover blockers."
-          section: "docs/runbook.md#a-failover-was-refused"
+          section: "docs/runbook.md#no-failover-is-possible"
           section_innodb_cluster: "docs/runbook.md#an-innodb-cluster-member-is-missing-or-lags"
       - alert: ClusterNeedsAttention
         expr: mysql_ha_cluster_needs_attention == 1
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the status has been WARNING or CRITICAL for an hour"
           runbook: "Run mysql-ha status."
-          section: "docs/runbook.md#cluster-verdicts"
+          section: "docs/runbook.md#what-you-see"
           section_innodb_cluster: "docs/runbook.md#innodb-cluster"
       - alert: RecoveryUnacknowledged
         expr: mysql_ha_last_recovery_unacknowledged == 1
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the last automatic failover or attempt has not been acknowledged"
           runbook: "Review it with mysql-ha history, then run mysql-ha ack ID, which ends the cooldown."
-          section: "docs/failover.md#after-a-failover"
+          section: "docs/runbook.md#a-failover-is-not-acknowledged"
           section_innodb_cluster: "docs/runbook.md#innodb-cluster-has-elected-a-primary"
       - alert: ClusterPausedForLong
         expr: mysql_ha_cluster_paused == 1
@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: automatic failover has been paused for a day"
           runbook: "Ask the operator who paused it (see mysql-ha status), then run mysql-ha resume CLUSTER."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#the-manager-is-paused"
       - alert: MemberOutForLong
         expr: mysql_ha_member_out_of_service == 1
         for: 1d
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.member }} has been out of service for a day"
           runbook: "Run mysql-ha member bring-back CLUSTER MEMBER."
-          section: "docs/maintenance.md#take-a-member-out-of-service"
+          section: "docs/runbook.md#a-member-is-out-of-service"
       - alert: FailoverWouldBeSlow
         expr: mysql_ha_cluster_failover_lag_seconds > mysql_ha_cluster_max_failover_lag_seconds
         for: 1m
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the loss of the active city would lose {{ $value | humanizeDuration }} of commits"
           runbook: "Run mysql-ha status, and check the link between the cities."
-          section: "docs/runbook.md#a-read-replica-does-not-replicate"
+          section: "docs/runbook.md#the-standby-city-is-behind"
       - alert: CertificateExpiresSoon
         expr: >-
           mysql_ha_certificate_expiry_time_seconds - time() < 21 * 86400
@@ -148,14 +148,14 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: binlog archiving lags by over five minutes; new writes cannot be restored"
           runbook: "Run journalctl -u lossless-mysql-ha-stream on the backup host. Do not purge binlogs meanwhile."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupGap
         expr: delta(mysql_ha_backup_missing_seconds[10m]) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.cluster }}: a gap in point-in-time recovery (PITR) coverage has appeared or grown"
           runbook: "Take a full backup now: PITR to a time after the gap needs one."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupPromiseBroken
         expr: mysql_ha_backup_promise{state="broken"} == 1
         for: 1h
@@ -163,21 +163,21 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the PITR window is not fully covered"
           runbook: "Run mysql-ha backups to see the gaps and when the window will be covered again."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupFailed
         expr: mysql_ha_backup_failed_schedules > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.cluster }}: a full backup failed"
           runbook: "Run mysql-ha backups for the cause."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupOld
         expr: time() - mysql_ha_backup_last_full_time_seconds > 2 * 86400
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.cluster }}: the newest full backup is more than two days old"
           runbook: "Run systemctl list-timers 'lossless-*' on the backup host."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupNotRestored
         expr: >-
           time() - mysql_ha_backup_last_restored_time_seconds > 8 * 86400
@@ -186,14 +186,14 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: no backup has passed restore verification for a week"
           runbook: "Run the restore_verification playbook."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupRestoreFailed
         expr: mysql_ha_backup_failed_restores > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.cluster }}: a backup failed restore verification"
           runbook: "Run mysql-ha backups for the cause. Take a new full backup and verify it."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupDamaged
         expr: mysql_ha_backup_damaged_parts > 0
         labels: {severity: page}
@@ -215,7 +215,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the off-site copy is more than a day behind"
           runbook: "Run journalctl -u lossless-mysql-ha-offsite on the backup host."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"
       - alert: BackupHostSilent
         expr: mysql_ha_backup_host_up == 0 or time() - mysql_ha_backup_known_time_seconds > 600
         for: 10m
@@ -223,4 +223,4 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the backup host is unreachable; the backup status is unknown"
           runbook: "Run systemctl status lossless-mysql-ha-catalogue on the backup host."
-          section: "docs/runbook.md#alerts"
+          section: "docs/runbook.md#backups-need-attention"

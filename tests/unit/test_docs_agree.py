@@ -279,7 +279,8 @@ def test_every_code_has_a_meaning_and_a_remedy() -> None:
 
 
 def test_every_verdict_has_a_row_in_the_runbook() -> None:
-    compare("verdicts", verdicts().values(), first_column("docs/runbook.md", "What you see"), "docs/runbook.md")
+    documented = first_column("docs/runbook.md", "Verdicts of the playbook status")
+    compare("verdicts", verdicts().values(), documented, "docs/runbook.md")
 
 
 def test_every_claim_of_a_proof_has_a_row() -> None:
@@ -420,8 +421,9 @@ def scenarios() -> set[str]:
     return found
 
 
-def test_every_drill_has_a_row_in_the_runbook() -> None:
-    compare("drills", scenarios(), first_column("docs/runbook.md", "Drills"), "docs/runbook.md")
+def test_every_drill_has_a_row() -> None:
+    page = "docs/failover-drills.md"
+    compare("drills", scenarios(), first_column(page, "Scenarios"), page)
 
 
 @pytest.mark.parametrize("page", PAGES)

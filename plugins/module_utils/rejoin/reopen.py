@@ -91,9 +91,7 @@ class WriteResumer:
 
     def _try_resume(self, own: ServerState, observation: Observation, term: TermRow) -> None:
         if forced := forced_term.read(self._settings.reports, own.server_uuid, term.term):
-            self._log_once(
-                f"staying read-only: the server promoted by force in term {forced} is unreachable"
-            )
+            self._log_once(f"staying read-only: the server promoted by force in term {forced} is unreachable")
             return
         connected = attached(own, observation, term)
         if len(connected) < term.k:

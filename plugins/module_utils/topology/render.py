@@ -8,7 +8,7 @@ import re
 from typing import Any, Mapping, Optional
 
 from ..server.state import NoAnswer, Observation, ServerState
-from . import standby
+from . import headlines, standby
 from .diagnose import Diagnosis, ServerVerdict
 from .durability import DurabilityStatement, format_term, missing_reserve
 
@@ -124,7 +124,8 @@ def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
     head = f"{diagnosis.verdict}: primary {diagnosis.primary or '(none)'}"
     if term:
         head += f", {format_term(term)}"
-    lines = [head]
+    headline = headlines.of_verdict(diagnosis.verdict, term.k if term else None)
+    lines = [f"{head} ({headline})" if headline else head]
     width = max((len(name) for name in diagnosis.servers), default=0)
     for name, verdict in diagnosis.servers.items():
         lines.append(

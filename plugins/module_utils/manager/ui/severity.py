@@ -11,7 +11,7 @@ import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...coerce import mapping, real, utc
-from ...topology import schema_damage, standby
+from ...topology import headlines, schema_damage, standby
 from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
@@ -49,9 +49,9 @@ ATTENTION = (PERSON, ACTING, NOTICE)
 _LOST = (DEAD, DEAD_OR_ISOLATED, *ALIVE_BUT_BLOCKED)
 _VERDICT_TEXT: Mapping[str, str] = {
     "healthy": "healthy",
-    "dead": "primary dead",
-    "dead_or_isolated": "primary dead or isolated",
-    "controller_cut": "primary unreachable from this manager",
+    "dead": headlines.PRIMARY_DEAD,
+    "dead_or_isolated": headlines.PRIMARY_DEAD_OR_ISOLATED,
+    "controller_cut": f"{headlines.PRIMARY_UNREACHABLE} from this manager",
     "replication_cut": "primary partitioned from its replicas",
     "disk_full": "primary's disk full",
     "writes_stalled": "clients cannot commit",
@@ -198,7 +198,7 @@ def _with_last_server(found: Assessment, cluster: Fields) -> Assessment:
         return found
     return dataclasses.replace(
         found,
-        state="RPO 0 is suspended",
+        state=headlines.RPO_SUSPENDED,
         next_step="Bring back or add a replica in the primary's city. Semi-sync resumes once it has caught up.",
     )
 
@@ -269,9 +269,9 @@ def writes(cluster: Fields) -> str:
 
 
 _IMPACT: Mapping[str, str] = {
-    readiness.WAITING: "write outage",
-    readiness.CLOSED: "write outage",
-    readiness.UNSAFE: "commits at risk",
+    readiness.WAITING: headlines.WRITE_OUTAGE,
+    readiness.CLOSED: headlines.WRITE_OUTAGE,
+    readiness.UNSAFE: headlines.COMMITS_AT_RISK,
 }
 
 
@@ -342,9 +342,9 @@ def _state(cluster: Fields) -> str:
     if mapping(cluster.get("writes")).get("large_transaction"):
         return "commits wait for a large transaction"
     words = {
-        readiness.WAITING: "commits are blocked",
-        readiness.CLOSED: "the primary is not writable",
-        readiness.UNSAFE: "the primary does not wait for semi-sync acknowledgements",
+        readiness.WAITING: headlines.COMMITS_BLOCKED,
+        readiness.CLOSED: headlines.NOT_WRITABLE,
+        readiness.UNSAFE: headlines.NOT_WAITING,
         readiness.OPEN: "the keeper is not writing heartbeats" if verdict == "degraded" else "healthy",
     }
     return words.get(writes(cluster), verdict_text(verdict))
@@ -511,7 +511,7 @@ def _action_text(cluster: Fields, level: str, backup_problem: Optional[backup_st
     words += [f"{out} out of service"] if out else []
     failover = mapping(cluster.get("failover"))
     if failover.get("possible") is False and verdict not in _LOST:
-        words.append("no failover possible")
+        words.append(headlines.NO_FAILOVER)
     elif failover.get("held_by") and not words:
         words.append("no automatic failover")
     if backup_problem is not None:
@@ -550,7 +550,7 @@ def headline_with_duration(assessment: Assessment, cluster: Fields, now: float) 
         return with_severity(assessment.level, f"{impact}: {dataclasses.replace(assessment, impact='').headline}")
     # The verdict is healthy, and the warning has another cause, such as an unacknowledged recovery.
     unexplained = assessment.level == NOTICE and assessment.state == "healthy"
-    state, doing = assessment.state + suffix, assessment.doing or ("but needs attention" if unexplained else "")
+    state, doing = assessment.state + suffix, assessment.doing or (headlines.NEEDS_ATTENTION if unexplained else "")
     return with_severity(assessment.level, f"{state}, {doing}" if doing else state)
 
 

@@ -1,0 +1,127 @@
+"""One incident for each section of the runbook. The manager is paused where it would otherwise act by itself."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from drills.core.checks import Check
+from drills.runbook.incident import Incident
+from drills.standby.stage import eventually, expect
+from harness import keeper, manager
+from harness.manager import CONTROL_HOST
+
+Case = Callable[[Incident], Iterator[Check]]
+
+
+def primary_dead(it: Incident) -> Iterator[Check]:
+    it.manager.pause()
+    yield it.shows("The manager is paused")
+    it.hosts.inject(it.primary, "mysqld_kill_no_restart")
+    yield it.shows("Emergency failover")
+    it.follow("Emergency failover", 1, 2, 3)
+    yield it.writes()
+    it.follow("The old primary is back", 1, server=it.primary)
+    it.follow("The manager is paused", 1)
+    yield expect("resolved", not it.manager.status()["paused"], "the pause has ended")
+
+
+def failover_refused(it: Incident) -> Iterator[Check]:
+    it.hosts.inject(it.replicas[0], "mysqld_stop")
+    yield it.shows("No failover is possible")
+    it.follow("No failover is possible", 1)
+    it.hosts.inject(it.primary, "mysqld_kill_no_restart")
+    yield it.shows("A failover was refused")
+    it.follow("A failover was refused", 1)
+    it.follow("A failover was refused", 2, on=it.replicas[0])
+    yield it.writes()
+    it.hosts.heal()
+    yield eventually("whole", partial(it.stage.not_whole, it.stage.servers.names))
+    yield it.shows("A failover is not acknowledged")
+    for recovery in re.findall(r"mysql-ha ack (\S+)", it.status()):
+        it.follow("A failover is not acknowledged", 1, 2, id=recovery)
+    yield eventually("resolved", lambda: [] if it.status().startswith("OK") else [it.status()], 30.0)
+
+
+def replicas_stopped(it: Incident) -> Iterator[Check]:
+    for name in it.replicas:
+        it.hosts.inject(name, "mysqld_stop")
+    yield it.shows("Writes are blocked")
+    it.follow("Writes are blocked", 1, on=it.replicas[0])
+    yield it.writes()
+
+
+def read_lock(it: Incident) -> Iterator[Check]:
+    it.hosts.inject(it.primary, "applier_held")
+    yield it.shows("Clients cannot commit")
+    yield eventually("headline", lambda: [] if "KILL" in it.status() else ["the status names no session"], 30.0)
+    for session in re.findall(r"KILL (\d+)", it.status())[:1]:
+        it.follow("Clients cannot commit", 1, on=it.primary, id=session)
+    yield it.writes()
+
+
+def read_only(it: Incident) -> Iterator[Check]:
+    it.hosts.sql(it.primary, "SET GLOBAL super_read_only = ON")
+    yield it.shows("The primary is read-only")
+    it.follow("The primary is read-only", 2, 1, on=it.primary)
+    yield it.writes()
+
+
+def keeper_stopped(it: Incident) -> Iterator[Check]:
+    it.manager.pause()
+    it.hosts.inject(it.primary, "keeper_killed")
+    it.hosts.run(it.primary, "systemctl", "stop", keeper.UNIT)
+    yield it.shows("Clients cannot reach the primary")
+    it.follow("Clients cannot reach the primary", 1, 2, on=it.primary)
+    yield it.writes()
+
+
+def _replace_primary(it: Incident, *, fault: str, heading: str) -> Iterator[Check]:
+    it.manager.pause()
+    it.hosts.inject(it.primary, fault)
+    yield it.shows(heading)
+    it.follow(heading, 1)
+    yield it.writes()
+
+
+def schema_damaged(it: Incident) -> Iterator[Check]:
+    it.hosts.sql(it.primary, "DROP TABLE lossless_ha.heartbeat")
+    yield it.shows("A dump or statement has damaged the schema")
+    it.follow("A dump or statement has damaged the schema", 1)
+    yield it.writes()
+
+
+def semi_sync_off(it: Incident) -> Iterator[Check]:
+    it.hosts.inject(it.primary, "semi_sync_off")
+    yield it.shows("Commits are at risk")
+    it.follow("Commits are at risk", 1)
+    yield eventually("resolved", partial(it.stage.not_whole, it.stage.servers.names), 30.0)
+
+
+def out_of_service(it: Incident) -> Iterator[Check]:
+    name = it.replicas[0]
+    it.manager.ask("member", "take-out", it.stage.cluster.access.cluster, name)
+    yield it.shows("A member is out of service")
+    it.follow("A member is out of service", 1, server=name)
+
+
+def manager_cut_off(it: Incident) -> Iterator[Check]:
+    it.hosts.inject(it.primary, "cut", {"peer": CONTROL_HOST})
+    yield it.shows("The manager cannot reach the primary")
+    yield it.writes()
+
+
+def manager_down(it: Incident) -> Iterator[Check]:
+    it.hosts.run(CONTROL_HOST, "systemctl", "stop", manager.UNIT)
+    it.follow("The manager is down", 1, 2)
+    yield eventually("resolved", lambda: [] if it.status().startswith("OK") else [it.status()], 30.0)
+
+
+CASES: dict[str, Case] = {
+    **{each.__name__: each for each in (primary_dead, failover_refused, replicas_stopped, read_lock, read_only)},
+    **{each.__name__: each for each in (keeper_stopped, semi_sync_off, out_of_service, manager_cut_off, manager_down)},
+    "partition": partial(_replace_primary, fault="replication_cut", heading="The primary is cut off from its replicas"),
+    "disk_full": partial(_replace_primary, fault="disk_full", heading="The primary's disk is full"),
+    "schema_damaged": schema_damaged,
+}
