@@ -20,7 +20,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from ..errors import HaError, defect
 from ..files import durable_file
 from ..files.durable_file import DurableFile
-from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
+from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, PROMOTED, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
 from .state_disk import DiskHangs, DiskQueue
 
 FILE = "history.jsonl"
@@ -31,7 +31,7 @@ MANAGER = "the manager"
 HOOK_FAILED = "hook_failed"
 
 KEEP = 1000
-"""Number of recoveries to retain. The file is compacted at startup, and when it holds twice as many."""
+"""Recoveries to retain, besides open ones. The file is compacted at startup, and when it holds twice as many."""
 
 PROBE_EVERY = 10.0
 """Seconds between two test writes after a write has failed."""
@@ -122,7 +122,8 @@ class History:
 
     def _compact(self) -> None:
         """Replace the file with one that holds only the retained recoveries and the pauses."""
-        retained = list(self._entries.values())[-KEEP:]
+        keep = {*list(self._entries)[-KEEP:], *(e["id"] for each in self._of_cluster.values() for e in _open(each))}
+        retained = [entry for name, entry in self._entries.items() if name in keep]
         self._entries.clear()
         self._of_cluster.clear()
         for entry in retained:
@@ -325,6 +326,13 @@ class History:
             if self._lock_fd >= 0:
                 os.close(self._lock_fd)
             self._file, self._lock_fd = None, -1
+
+
+def _open(entries: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the entries of one cluster that still need an operator. They raise an alert, or hold back a failover."""
+    promotions = [e for e in entries if e["trigger"] == AUTOMATIC and e["outcome"] == PROMOTED]
+    withdrawals = [e for e in entries if e["trigger"] == WITHDRAWAL and not e["withdrawal"]["given_up"]]
+    return [*(e for e in promotions[-1:] if not e.get("acknowledged")), *withdrawals]
 
 
 def _pause_record(cluster: str, pause: Pause) -> dict[str, Any]:

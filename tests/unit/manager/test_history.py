@@ -180,6 +180,18 @@ def test_compaction_drops_old_recoveries(store: History, monkeypatch: pytest.Mon
     after.close()
 
 
+def test_compaction_keeps_what_still_needs_an_operator(store, monkeypatch):
+    monkeypatch.setattr(history, "KEEP", 2)
+    store.begin(entry("older", outcome="promoted"))
+    store.begin({**entry("unproven", outcome="promoted"), "zero_loss": "unproven"})
+    store.begin({**entry("lost", outcome="done"), "trigger": "withdrawal", "withdrawal": {"given_up": False}})
+    for number in range(9):
+        store.begin(entry(f"r{number}", "another", "refused"))
+    after = reopen(store)
+    assert [e["id"] for e in after.entries("ledger")] == ["lost", "unproven"]
+    after.close()
+
+
 def test_unknown_recovery_cannot_be_acknowledged(store: History) -> None:
     with pytest.raises(HaError) as caught:
         store.acknowledge("r9", "ann")
