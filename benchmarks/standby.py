@@ -21,7 +21,7 @@ from benchmarks.figures import Series
 from benchmarks.interleave import alternating
 from benchmarks.result import Result
 from drills.standby.region import Region
-from drills.standby.stage import Stage, commits_since, eventually, longest_pause
+from drills.standby.stage import Stage, commits_since, longest_pause
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.paths import WORK
@@ -101,8 +101,6 @@ def _promotion(region: Region, _runs: int) -> Iterator[Figure]:
         seconds = commits_since(writer, began)[0]["ended_wall"] - began
     finally:
         region.hosts.heal()
-    eventually("returned", region.has_restarted)
-    region.give_up(region.report_loss())
     yield "promotion", Series("s", (seconds,)), 30.0
 
 
@@ -119,3 +117,4 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
         yield from (
             Result(f"{NAME}_{name}", series, [watch.condition], version, target) for name, series, target in figures
         )
+    cluster.repair()

@@ -53,16 +53,22 @@ class TermWatch(Worker):
     def update(self) -> None:
         """Follow the local membership record. A restarted primary watches before it becomes writable."""
         seen = self._local_state.read()[0]
+        if seen and seen.term and (stored := forced_term.read(self._directory, seen.server_uuid, seen.term)):
+            self._remember(seen.server_uuid, seen.term, stored)
         if seen is None or seen.primary_uuid != seen.server_uuid:
             self._record = None
         elif self._record is None or self._record.revision != seen.revision:
-            self._record = own = read_term(self.session())
-            if own and (stored := forced_term.read(self._directory, own.primary_uuid, own.term)):
-                self._local_state.put_peer_term(own.term, stored)
+            self._record = read_term(self.session())
         self._watches = {peer: each for peer, each in self._watches.items() if not each.done()}
         for peer in database_servers(self._record.members) if self._record else ():
             if peer not in self._watches and seen and peer.server_uuid != seen.server_uuid:
                 self._watches[peer] = in_background(functools.partial(self._watch, peer))
+
+    def _remember(self, server_uuid: str, own_term: int, peer_term: int) -> None:
+        if was_forced_since(own_term, peer_term):
+            self._local_state.put_peer_term(own_term, peer_term)
+        with self._storing:
+            forced_term.store(self._directory, server_uuid, own_term, peer_term)
 
     def _watch(self, peer: Member) -> None:
         began = self._clock()
@@ -70,14 +76,7 @@ class TermWatch(Worker):
             while (own := self._record) and peer in own.members:
                 report = read_peer(session, peer, self._clock(), within=QUERY_TIMEOUT)
                 if was_forced_since(own.term, report.term) and report.primary_uuid != own.primary_uuid:
-                    self._local_state.put_peer_term(own.term, report.term)
-                    self._store(own, report.term)
+                    self._remember(own.primary_uuid, own.term, report.term)
                 if self._local_state.wait_for_stop(POLL_EVERY):
                     return
         self._local_state.wait_for_stop(began + POLL_EVERY - self._clock())
-
-    def _store(self, own: TermRow, peer_term: int) -> None:
-        """Keep the finding across restarts. On a full disk, the next poll tries again."""
-        with self._storing, contextlib.suppress(OSError):
-            if not forced_term.read(self._directory, own.primary_uuid, own.term):
-                forced_term.store(self._directory, own.primary_uuid, own.term, peer_term)

@@ -182,7 +182,14 @@ class RejoinService:
         return self_clone.Cloner(self._settings, lambda: self._session, self._peers, found, self._log)
 
     def _ask(self, state: ServerState) -> Verdict:
-        return peers.ask(self._peers, state.server_uuid, self._settings.timeouts, self._log, own_term=state.term)
+        return peers.ask(
+            self._peers,
+            state.server_uuid,
+            self._settings.timeouts,
+            self._log,
+            own_term=state.term,
+            directory=self._settings.reports,
+        )
 
     def _rejoin(self, found: Replica) -> str:
         """Start replication if possible. Return the line to log once connected; empty if it does not replicate."""

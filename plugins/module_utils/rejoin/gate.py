@@ -79,7 +79,15 @@ def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
     pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT, witnesses=True)
     try:
         replicated = functools.partial(_all_replicated, paths)
-        found = peers.ask(pool, own_uuid, settings.timeouts, log, cluster=settings.cluster, skip_settle=replicated)
+        found = peers.ask(
+            pool,
+            own_uuid,
+            settings.timeouts,
+            log,
+            cluster=settings.cluster,
+            directory=settings.reports,
+            skip_settle=replicated,
+        )
         if isinstance(found, StillPrimary):
             _log_still_primary(found, log)
         elif isinstance(found, Replica):

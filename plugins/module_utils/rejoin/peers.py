@@ -6,9 +6,11 @@ from __future__ import annotations
 import time
 from typing import Any, Callable, Optional
 
+from ..files import forced_term
 from ..server import locks, schema
 from ..server.session import Session
 from ..server.state import Observation, TermRow
+from ..topology.lineage import was_forced_since
 from ..topology.observe import Members
 from ..topology.withdrawal_queries import read_withdrawals
 from . import verdict
@@ -27,6 +29,7 @@ def ask(
     *,
     own_term: Optional[TermRow] = None,
     cluster: str = "",
+    directory: str = "",
     skip_settle: Callable[[Observation], bool] = lambda _observation: False,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
@@ -39,6 +42,7 @@ def ask(
     :param own_term: the server's own newest membership record, if it can be read.
     :param cluster: if given, the timeouts do not run while a failover holds its lock, however long that takes. They do
         run between two attempts, so one that is refused again and again does not keep this server down.
+    :param directory: where this host remembers a forced promotion (``forced_term``); empty to do without.
     :param skip_settle: returns whether the peers' GTIDs make it safe not to wait for a possible failover.
     """
     started = polled_at = clock()
@@ -50,6 +54,8 @@ def ask(
         failing_over, now = bool(cluster) and _is_failing_over(peers, observation, cluster), clock()
         started, polled_at = started + (now - polled_at if failing_over else 0.0), now
         found = verdict.judge_peers(own_uuid, observation, waited=now - started, timeouts=timeouts, own_term=own_term)
+        if directory and (forced := _forced_term(directory, own_uuid, own_term, observation)):
+            found = verdict.after_forced_promotion(found, forced, observation, now - started, timeouts)
         if not isinstance(found, PollAgain):
             return found
         if observation.term is not None and observation.term.primary_uuid == own_uuid and skip_settle(observation):
@@ -58,6 +64,21 @@ def ask(
             last_reason = found.why
             log(f"waiting: {last_reason}")
         sleep(POLL_INTERVAL)
+
+
+def _forced_term(directory: str, own_uuid: str, own_term: Optional[TermRow], observation: Observation) -> int:
+    """Store a forced term that the peers show now. Return one that they have shown earlier, and no longer do."""
+    newest = verdict.newest_term(observation.term, own_term)
+    if newest is None:
+        return 0
+    own = own_term.term if own_term else 0
+    stored = forced_term.read(directory, own_uuid, own or newest.term)
+    forced_in_turn = own and was_forced_since(own, newest.term)
+    if was_forced_since(newest.term, stored) and not forced_in_turn:
+        return stored
+    if newest.primary_uuid != own_uuid and was_forced_since(own, newest.term):
+        forced_term.store(directory, own_uuid, own, newest.term)
+    return 0
 
 
 def _is_failing_over(peers: Members, observation: Observation, cluster: str) -> bool:

@@ -20,6 +20,7 @@ from ..replication.situation import DesiredState
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import Member, NoAnswer, Observation, ServerState, TermRow
+from ..topology.lineage import was_forced_since
 from ..topology.observe import Members
 from .config import Config
 from .peers import POLL_TIMEOUT as DISTANT_TIMEOUT
@@ -90,7 +91,7 @@ class WriteResumer:
             self._sleep(POLL_INTERVAL)
 
     def _try_resume(self, own: ServerState, observation: Observation, term: TermRow) -> None:
-        if forced := forced_term.read(self._settings.reports, own.server_uuid, term.term):
+        if was_forced_since(term.term, forced := forced_term.read(self._settings.reports, own.server_uuid, term.term)):
             self._log_once(f"staying read-only: the server promoted by force in term {forced} is unreachable")
             return
         connected = attached(own, observation, term)

@@ -20,6 +20,7 @@ from typing import Any, Callable, Optional, Sequence
 
 from ..binlog import archive, log_file
 from ..errors import HaError
+from ..files import relay_log_report
 from ..gtid import EMPTY, GtidSet
 from ..housekeeping.anonymous import mark_local_server
 from ..refusal import Reason, Refusal
@@ -154,7 +155,8 @@ class Rejoin:
     def _run(self, own: str) -> Result:
         try:
             cluster = self._request.archive_settings.cluster
-            found = peers.ask(self._peers, own, self._request.timeouts, self._log, cluster=cluster)
+            directory = "" if self._check_only else relay_log_report.DIRECTORY
+            found = peers.ask(self._peers, own, self._request.timeouts, self._log, cluster=cluster, directory=directory)
             if isinstance(found, Unknown):
                 raise Refusal((found.reason,)).as_error()
             if not isinstance(found, Replica):

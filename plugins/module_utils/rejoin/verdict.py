@@ -120,6 +120,17 @@ def judge_peers(
     return StillPrimary(term)
 
 
+def after_forced_promotion(
+    found: Verdict, forced: int, observation: Observation, waited: float, timeouts: PeerTimeouts
+) -> Verdict:
+    """Overrule the verdict of peers that do not know of the forced term which this host has seen before."""
+    if isinstance(found, (PollAgain, Unknown)):
+        return found
+    message = f"the primary of term {forced}, which was promoted by force, is unreachable"
+    hint = f"Restore the link to it. {_RERUN_HINT} If it is lost too, run the playbook lossless.mysql_ha.last_server."
+    return _or_unknown("successor_does_not_answer", message, hint, observation, waited, timeouts)
+
+
 def signs_of_failover(term: TermRow, observation: Observation) -> str:
     """Describe what a failover from this record's primary may have done so far, or return an empty string.
 

@@ -9,7 +9,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts, Replica
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import (
+    PeerTimeouts,
+    Replica,
+    StillPrimary,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.schema import member_as_dict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Observation, TermRow
@@ -17,6 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     beat,
     member,
+    no_answer,
     primary,
     receiver,
     replica,
@@ -43,6 +48,22 @@ def test_member_missing_from_the_local_configuration_is_polled(monkeypatch: pyte
     assert isinstance(found, Replica)
     assert found.primary.name == "db4"
     assert looks == [("db2", "db3"), ("db2", "db3", "db4")]
+
+
+@pytest.mark.parametrize("own_term", [None, BEFORE], ids=["mysqld is stopped", "mysqld runs"])
+def test_a_forced_promotion_is_not_forgotten_when_the_link_fails_again(monkeypatch, tmp_path, own_term):
+    forced = dataclasses.replace(NOW, term=2003, revision=2009)
+    pool = Members([member(number) for number in (2, 3, 4)], Login("u"))
+    states = {f"db{number}": replica(BEFORE, number) for number in (2, 3)}
+    monkeypatch.setattr(pool, "observe", lambda within: Observation(pool.members, dict(states)))
+
+    def ask(promoted):
+        states["db4"] = promoted
+        return peers.ask(pool, uuid(1), PeerTimeouts(0, 0), print, own_term=own_term, directory=str(tmp_path))
+
+    assert isinstance(ask(no_answer(4)), StillPrimary)
+    assert not isinstance(ask(primary(forced, 4)), StillPrimary)
+    assert "term 2003, which was promoted by force" in ask(no_answer(4)).reason.message
 
 
 class FakeTermTable:

@@ -131,7 +131,7 @@ def test_wait_ends_when_another_server_is_promoted(scene: Scene) -> None:
     assert not scene.opened
 
 
-@pytest.mark.parametrize(("own_term", "opened"), [(ROW.term, 0), (ROW.term - 1, 1)])
+@pytest.mark.parametrize(("own_term", "opened"), [(ROW.term, 0), (0, 0), (ROW.term + 1, 1)])
 def test_a_remembered_forced_promotion_keeps_the_server_read_only(scene, tmp_path, own_term, opened):
     forced_term.store(str(tmp_path), CLOSED.server_uuid, own_term, 2004)
     scene.reopening._settings = dataclasses.replace(scene.reopening._settings, reports=str(tmp_path))
