@@ -117,4 +117,3 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
         yield from (
             Result(f"{NAME}_{name}", series, [watch.condition], version, target) for name, series, target in figures
         )
-    cluster.repair()
