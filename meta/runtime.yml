@@ -78,7 +78,7 @@ plugin_routing:
     consistency.window: {redirect: lossless.mysql_ha.consistency.recent.window}
     failover.applying: {redirect: lossless.mysql_ha.failover.wait_applied}
     failover.hands: {redirect: lossless.mysql_ha.failover.effects}
-    failover.journal: {redirect: lossless.mysql_ha.journal}
+    failover.journal: {redirect: lossless.mysql_ha.files.journal}
     failover.procedure: {redirect: lossless.mysql_ha.failover.run}
     group.wish: {redirect: lossless.mysql_ha.group.desired_state}
     keeper.acknowledgers: {redirect: lossless.mysql_ha.keeper.replica_poller}
@@ -93,7 +93,7 @@ plugin_routing:
     manager.face.client: {redirect: lossless.mysql_ha.manager.ui.client}
     manager.face.http: {redirect: lossless.mysql_ha.manager.ui.http}
     manager.face.kept: {redirect: lossless.mysql_ha.manager.ui.backup_status}
-    manager.face.markup: {redirect: lossless.mysql_ha.html_frame}
+    manager.face.markup: {redirect: lossless.mysql_ha.pages.html_frame}
     manager.face.metrics: {redirect: lossless.mysql_ha.manager.ui.metrics}
     manager.face.page: {redirect: lossless.mysql_ha.manager.ui.page}
     manager.face.phrases: {redirect: lossless.mysql_ha.manager.ui.formatting}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The words for a cluster's state, shared by the manager's status and the playbooks. The runbook is indexed by them."""
+"""The words for a cluster's state, shared by the manager's status and the playbooks. The runbook uses them. Pure."""
 
 from __future__ import annotations
 
