@@ -18,7 +18,7 @@ Case = Callable[[Incident], Iterator[Check]]
 def primary_dead(it: Incident) -> Iterator[Check]:
     it.manager.pause()
     yield it.shows("The manager is paused")
-    it.hosts.inject(it.primary, "mysqld_kill_no_restart")
+    it.inject(it.primary, "mysqld_kill_no_restart")
     yield it.shows("Emergency failover")
     it.follow("Emergency failover", 1, 2, 3)
     yield it.writes()
@@ -28,15 +28,15 @@ def primary_dead(it: Incident) -> Iterator[Check]:
 
 
 def failover_refused(it: Incident) -> Iterator[Check]:
-    it.hosts.inject(it.replicas[0], "mysqld_stop")
+    it.inject(it.replicas[0], "mysqld_stop")
     yield it.shows("No failover is possible")
     it.follow("No failover is possible", 1)
-    it.hosts.inject(it.primary, "mysqld_kill_no_restart")
+    it.inject(it.primary, "mysqld_kill_no_restart")
     yield it.shows("A failover was refused")
     it.follow("A failover was refused", 1)
     it.follow("A failover was refused", 2, on=it.replicas[0])
     yield it.writes()
-    it.hosts.heal()
+    it.faults.close()
     yield eventually("whole", partial(it.stage.not_whole, it.stage.servers.names))
     yield it.shows("A failover is not acknowledged")
     for recovery in re.findall(r"mysql-ha ack (\S+)", it.status()):
@@ -46,14 +46,14 @@ def failover_refused(it: Incident) -> Iterator[Check]:
 
 def replicas_stopped(it: Incident) -> Iterator[Check]:
     for name in it.replicas:
-        it.hosts.inject(name, "mysqld_stop")
+        it.inject(name, "mysqld_stop")
     yield it.shows("Writes are blocked")
     it.follow("Writes are blocked", 1, on=it.replicas[0])
     yield it.writes()
 
 
 def read_lock(it: Incident) -> Iterator[Check]:
-    it.hosts.inject(it.primary, "applier_held")
+    it.inject(it.primary, "applier_held")
     yield it.shows("Clients cannot commit")
     yield eventually("headline", lambda: [] if "KILL" in it.status() else ["the status names no session"], 30.0)
     for session in re.findall(r"KILL (\d+)", it.status())[:1]:
@@ -70,7 +70,7 @@ def read_only(it: Incident) -> Iterator[Check]:
 
 def keeper_stopped(it: Incident) -> Iterator[Check]:
     it.manager.pause()
-    it.hosts.inject(it.primary, "keeper_killed")
+    it.inject(it.primary, "keeper_killed")
     it.hosts.run(it.primary, "systemctl", "stop", keeper.UNIT)
     yield it.shows("Clients cannot reach the primary")
     it.follow("Clients cannot reach the primary", 1, 2, on=it.primary)
@@ -79,7 +79,7 @@ def keeper_stopped(it: Incident) -> Iterator[Check]:
 
 def _replace_primary(it: Incident, *, fault: str, heading: str) -> Iterator[Check]:
     it.manager.pause()
-    it.hosts.inject(it.primary, fault)
+    it.inject(it.primary, fault)
     yield it.shows(heading)
     it.follow(heading, 1)
     yield it.writes()
@@ -93,7 +93,7 @@ def schema_damaged(it: Incident) -> Iterator[Check]:
 
 
 def semi_sync_off(it: Incident) -> Iterator[Check]:
-    it.hosts.inject(it.primary, "semi_sync_off")
+    it.inject(it.primary, "semi_sync_off")
     yield it.shows("Commits are at risk")
     it.follow("Commits are at risk", 1)
     yield eventually("resolved", partial(it.stage.not_whole, it.stage.servers.names), 30.0)
@@ -107,7 +107,7 @@ def out_of_service(it: Incident) -> Iterator[Check]:
 
 
 def manager_cut_off(it: Incident) -> Iterator[Check]:
-    it.hosts.inject(it.primary, "cut", {"peer": CONTROL_HOST})
+    it.inject(it.primary, "cut", peer=CONTROL_HOST)
     yield it.shows("The manager cannot reach the primary")
     yield it.writes()
 

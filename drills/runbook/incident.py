@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from functools import partial
 
 from drills.core import manual
@@ -21,9 +22,15 @@ class Incident:
         self.stage, self.hosts, self.manager = stage, stage.hosts, Manager(stage.cluster)
         self.primary = stage.servers.primary()
         self.replicas = [name for name in stage.servers.names if name != self.primary]
+        self.faults = stage.stack.enter_context(ExitStack())
         self.manager.resume()
         self.manager.ready(self.primary)
         self._writer = stage.start(partial(Writer, stage.cluster.access, load=LOAD))
+
+    def inject(self, host: str, fault: str, **options: str) -> None:
+        """Inject a fault that lasts until ``faults`` is closed."""
+        self.faults.callback(self.hosts.heal, host, fault)
+        self.hosts.inject(host, fault, options)
 
     def status(self) -> str:
         return self.hosts.run(CONTROL_HOST, "mysql-ha", "status", check=False)
@@ -59,7 +66,7 @@ class Incident:
 
     def end(self) -> Iterator[Check]:
         """Undo what is left of the fault. The cluster must then be whole, and have every acknowledged row."""
-        self.hosts.heal()
+        self.faults.close()
         self.manager.resume()
         yield eventually("whole", partial(self.stage.not_whole, self.stage.servers.names))
         yield self.stage.check_rows(self.stage.servers.primary())

@@ -36,7 +36,6 @@ def _case(cluster: Cluster, name: str) -> Outcome:
     checks: list[Check] = []
     cluster.repair()
     with ExitStack() as stack:
-        stack.callback(cluster.hosts.heal)
         try:
             incident = Incident(Stage(cluster, REPORTS / NAME / name, stack))
             checks.extend(itertools.chain(CASES[name](incident), incident.end()))
