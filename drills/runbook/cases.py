@@ -96,7 +96,7 @@ def semi_sync_off(it: Incident) -> Iterator[Check]:
     it.inject(it.primary, "semi_sync_off")
     yield it.shows("Commits are at risk")
     it.follow("Commits are at risk", 1)
-    yield eventually("resolved", partial(it.stage.not_whole, it.stage.servers.names), 30.0)
+    yield it.writes()
 
 
 def out_of_service(it: Incident) -> Iterator[Check]:
