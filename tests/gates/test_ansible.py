@@ -15,7 +15,8 @@ from .checkout_tools import CHECKOUT, HOME, run
 from .pip_settings import write_for
 
 PYTHON = ansible_core.python_version(ansible_core.selected())
-SANITY_TIMEOUT = 900
+SANITY_TIMEOUT = 1500
+"""Seconds after which a linter counts as hung. On two slow, shared cores they need up to half of that."""
 
 
 def test_yamllint_finds_nothing(tree: Path) -> None:
@@ -44,6 +45,7 @@ def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
             "pep8",
         ],
         cwd=tree,
+        timeout=SANITY_TIMEOUT,
     )
 
 
