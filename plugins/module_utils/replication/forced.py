@@ -232,7 +232,9 @@ class _ForcedPlanner(Planner):
         decision = self._attach(states, last=True)
         if isinstance(decision, steps.Repoint):
             return dataclasses.replace(decision, wait=False)
-        return decision or next(filter(None, map(self._disable_misplaced_semi_sync_on, states)), None)
+        for state in states:
+            decision = decision or self._disable_misplaced_semi_sync_on(state)
+        return decision
 
     def _write_record(self, uuids: set[str], k: int, what: str, also: Iterable[ServerState] = ()) -> Decision:
         """Name the operator in every record. A repeated run knows by that what it has to finish."""
