@@ -330,8 +330,8 @@ class History:
 
 def _open(entries: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Return the entries of one cluster that still need an operator. They raise an alert, or hold back a failover."""
-    promotions = [e for e in entries if e["trigger"] == AUTOMATIC and e["outcome"] == PROMOTED]
-    withdrawals = [e for e in entries if e["trigger"] == WITHDRAWAL and not e["withdrawal"]["given_up"]]
+    promotions = [e for e in entries if e.get("trigger") == AUTOMATIC and e.get("outcome") == PROMOTED]
+    withdrawals = [e for e in entries if e.get("trigger") == WITHDRAWAL and not e["withdrawal"]["given_up"]]
     return [*(e for e in promotions[-1:] if not e.get("acknowledged")), *withdrawals]
 
 

@@ -37,7 +37,7 @@ def test_poll_is_one_read_only_statement(names: Dialect) -> None:
     assert sql.startswith("SELECT ") and ";" not in sql
     assert not re.search(r"\b(INSERT|UPDATE|DELETE|SET|CALL|FOR UPDATE|LOCK|GET_LOCK|SLEEP|SHOW)\b", sql)
     columns_of_it = sql.split(" FROM (SELECT 1 AS one)")[0]
-    assert [int(n) for n in re.findall(r" AS c(\d+)", columns_of_it)] == list(range(len(probe.NAMES)))
+    assert [int(n) for n in re.findall(r" c(\d+)\b", columns_of_it)] == list(range(len(probe.NAMES)))
     assert len(sql) < 3000
 
 
