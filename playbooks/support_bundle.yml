@@ -1,5 +1,5 @@
 ---
-# Writes the status, settings and logs of all hosts to support_bundle.tar.gz among the reports (docs/support-bundle.md).
+# Writes the status, settings and logs of all hosts to support_bundle.tgz among the reports (docs/support-bundle.md).
 # Changes nothing on the hosts.
 - name: Load and check the variables
   hosts: all
@@ -57,13 +57,13 @@
 
         - name: Pack the files
           ansible.builtin.command:
-            argv: [sh, -c, umask 077 && tar -czf support_bundle.tar.gz support_bundle]
+            argv: [sh, -c, 'umask 077 && "$0" -m tarfile -c support_bundle.tgz support_bundle', "{{ ansible_playbook_python }}"]
             chdir: "{{ mysql_ha_reports }}"
           changed_when: false
 
         - name: Show the path of the bundle
           ansible.builtin.debug:
             msg: >-
-              {{ support_directory }}.tar.gz. Hosts that could not be read:
+              {{ support_directory }}.tgz. Hosts that could not be read:
               {{ ansible_play_hosts | map('extract', hostvars) | rejectattr('support_found.report', 'defined')
                  | map(attribute='inventory_hostname') | join(', ') or 'none' }}.

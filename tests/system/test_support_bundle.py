@@ -42,7 +42,7 @@ def test_the_bundle_has_every_host_and_neither_secrets_nor_rows(tmp_path):
         for name in (broken, down):
             eventually(lambda name=name: not hosts.sql(name, "SHOW DATABASES LIKE 'bundle'"), 120)
         cluster.repair()
-    with tarfile.open(done.log.with_suffix("") / "support_bundle.tar.gz") as bundle:
+    with tarfile.open(done.log.with_suffix("") / "support_bundle.tgz") as bundle:
         files = {
             each.name.split("/")[1][:-4]: bundle.extractfile(each).read().decode() for each in bundle if each.isfile()
         }

@@ -125,7 +125,8 @@ def test_several_clusters_are_refused_until_one_is_selected(tmp_path: Path) -> N
 def test_member_has_the_modules_format() -> None:
     given = {"ansible_host": "10.0.0.1", "zone": "a", "city": "one", "mysql_ha_priority": "50"}
     found = member("db1", {**given, "mysql_ha_replication_delay": "60", "mysql_ha_never_promote": "yes"})
-    assert set(found) == set(MEMBERS_SPEC["members"]["options"])
+    # The lookup adds standby, which depends on the whole cluster.
+    assert {*found, "standby"} == set(MEMBERS_SPEC["members"]["options"])
     assert set(found) - set(member("db1", given)) == {"replication_delay", "never_promote"}
     assert (found["host"], found["zone"], found["priority"]) == ("10.0.0.1", "a", 50)
     assert member("db2", {"ansible_host": "x", "mysql_ha_address": "10.0.0.2"})["host"] == "10.0.0.2"

@@ -60,10 +60,10 @@ from .mysqld import gtid_set
 from .storage import Storage
 from .world import World
 
-_PRODUCT = journal.__name__.removesuffix("journal")
+_PRODUCT = journal.__name__.removesuffix("files.journal")
 _MODULES = tuple(
     _PRODUCT + name
-    for name in ("journal", "server", "topology", "replication", "failover", "rejoin", "manager", "keeper")
+    for name in ("files.journal", "server", "topology", "replication", "failover", "rejoin", "manager", "keeper")
 )
 
 Place = tuple[Any, str]
