@@ -115,7 +115,9 @@ class Safety:
         """Guarantee 4: what the primary lacks is discarded only if it is unacknowledged and archived."""
         kept = set(self.primary.data.log) if self.primary is not server else set()
         for each in transactions:
-            protected = each.acknowledged and not (self.loss_is_accepted and each in self.lost)
+            # A witness has no data to overwrite. What a forced promotion has lost, it must move to its archive.
+            released = self.loss_is_accepted or server.is_witness
+            protected = each.acknowledged and not (released and each in self.lost)
             if each not in kept and (protected or (server.name, each) not in self.archived):
                 what = "acknowledged" if each.acknowledged else "unarchived"
                 raise Violation("discarded", f"{how} removes the {what} {each} from {server.name}")
