@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a forced promotion takes from an archive, and what it reports as lost."""
+"""What a forced promotion takes from an archive."""
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.filter.lost_rows import lost_rows
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.recovery import archived_transactions
@@ -38,16 +37,3 @@ def test_the_parts_are_exactly_the_missing_transactions(tmp_path, monkeypatch, c
 @pytest.mark.parametrize("held", [HISTORY, write(HISTORY, A, 1), write(HISTORY[:600], B, 1)])
 def test_nothing_is_taken_unless_the_archive_continues_the_server(tmp_path, held):
     assert not archived_transactions.read(archive(tmp_path, FileCodec()), None, gtids(held), preview=False).binlog
-
-
-def test_the_report_names_each_archive_that_adds_rows_and_each_server_that_is_missing():
-    def waits(lost):
-        return {"code": "may_be_acknowledged", "evidence": {"gtids": lost, "archive": "/x"}}
-
-    results = {"db1": waits(f"{A}:5-6"), "db2": waits(f"{A}:5-9"), "db3": waits(f"{B}:1"), "db4": {"skipped": True}}
-    report = lost_rows({**results, "db5": {"unreachable": True, "skipped": True, "msg": "no route"}})
-    text = "\n".join(report["lines"])
-    assert [f"{host}:/x/rows.jsonl" in text for host in results] == [False, True, True, False]
-    assert text.endswith(f"mysql_ha_given_up={A}:5-9,{B}:1")
-    assert "db5 has not rejoined, and may have further rows" in text
-    assert not report["complete"]

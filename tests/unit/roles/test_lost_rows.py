@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The report of rejoin_city. A filter may be imported only after this directory's conftest.py has set up Ansible."""
+
+from ansible_collections.lossless.mysql_ha.plugins.filter.lost_rows import lost_rows
+
+A, B = (f"{digit * 8}-0000-0000-0000-000000000000" for digit in "ab")
+
+
+def test_the_report_names_each_archive_that_adds_rows_and_each_server_that_is_missing():
+    def waits(lost):
+        return {"code": "may_be_acknowledged", "evidence": {"gtids": lost, "archive": "/x"}}
+
+    results = {"db1": waits(f"{A}:5-6"), "db2": waits(f"{A}:5-9"), "db3": waits(f"{B}:1"), "db4": {"skipped": True}}
+    report = lost_rows({**results, "db5": {"unreachable": True, "skipped": True, "msg": "no route"}})
+    text = "\n".join(report["lines"])
+    assert [f"{host}:/x/rows.jsonl" in text for host in results] == [False, True, True, False]
+    assert text.endswith(f"mysql_ha_given_up={A}:5-9,{B}:1")
+    assert "db5 has not rejoined, and may have further rows" in text
+    assert not report["complete"]
