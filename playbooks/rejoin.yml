@@ -1,5 +1,5 @@
 # Rejoins an old primary as a replica: finds, archives and undoes its unacknowledged transactions.
-# Name the server with -e mysql_ha_returning=db1.
+# Name the server with -e mysql_ha_returning=db1. For a witness, it only reports the lost rows that it has.
 - name: Load the inventory variables, and check the topology
   hosts: all
   gather_facts: false
@@ -26,7 +26,8 @@
       run_once: true
       ansible.builtin.assert:
         that: >-
-          lookup('lossless.mysql_ha.value', 'mysql_ha_returning') in query('lossless.mysql_ha.members') | map(attribute='name')
+          lookup('lossless.mysql_ha.value', 'mysql_ha_returning')
+          in (query('lossless.mysql_ha.members') + query('lossless.mysql_ha.members', witnesses=true)) | map(attribute='name')
         fail_msg: >-
           Name the server to rejoin with -e mysql_ha_returning=NAME, one of {{ query('lossless.mysql_ha.members') |
           map(attribute='name') | join(', ') }}.
@@ -40,7 +41,27 @@
   vars_files: [vars/connection.yml]
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
+  vars:
+    rejoin_is_witness: "{{ inventory_hostname not in query('lossless.mysql_ha.members') | map(attribute='name') }}"
   tasks:
+    - name: Read the witness
+      ansible.builtin.import_tasks: tasks/witness_rows.yml
+      vars:
+        witness_rows_of: "{{ [inventory_hostname] }}"
+
+    - name: Report the lost rows that the witness has
+      ansible.builtin.assert:
+        that: rejoin_report.complete or not rejoin_is_witness
+        fail_msg: "{{ rejoin_report.lines }}"
+        success_msg: "{{ rejoin_report.lines or 'The witness on ' ~ inventory_hostname ~ ' has no lost rows.' }}"
+      vars:
+        rejoin_report: "{{ {} | lossless.mysql_ha.lost_rows({inventory_hostname: witness_rows}) }}"
+      when: rejoin_is_witness or witness_rows is not skipped
+
+    - name: Leave a witness to the manager or to site, which re-point it
+      ansible.builtin.meta: end_host
+      when: rejoin_is_witness
+
     - name: Run the rejoin, whether mysqld is stopped or running
       ansible.builtin.include_tasks: tasks/rejoin.yml
 

@@ -26,15 +26,24 @@
           map(attribute='city') | select | unique | join(', ') or 'none: mysql_ha_city is not set' }}.
         quiet: true
 
-- name: Rejoin the servers of the city
-  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
+- name: Rejoin the members of the city
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database') + query('lossless.mysql_ha.hosts', 'witness', optional=true, skippable=true) }}"
   become: true
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
+  vars:
+    rejoin_in: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_returning_city') }}"
+    rejoin_servers: "{{ query('lossless.mysql_ha.members', city=rejoin_in) | map(attribute='name') | list }}"
   tasks:
+    - name: Read the witnesses
+      ansible.builtin.import_tasks: tasks/witness_rows.yml
+      vars:
+        witness_rows_of: >-
+          {{ rejoin_servers + query('lossless.mysql_ha.members', witnesses=true, city=rejoin_in) | map(attribute='name') | list }}
+
     - name: Archive what only this server has, and rejoin it if that is given up
       lossless.mysql_ha.mysql_rejoin:
         name: "{{ inventory_hostname }}"
@@ -47,9 +56,7 @@
       ignore_unreachable: true
       any_errors_fatal: false
       register: rejoin_result
-      when: >-
-        inventory_hostname in query('lossless.mysql_ha.members', city=lookup('lossless.mysql_ha.value', 'mysql_ha_returning_city'))
-        | map(attribute='name')
+      when: inventory_hostname in rejoin_servers
 
     - name: Report the lost rows
       run_once: true
@@ -59,4 +66,5 @@
         success_msg: "{{ rejoin_report.lines }}"
       vars:
         rejoin_report: >-
-          {{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'rejoin_result'))) | lossless.mysql_ha.lost_rows }}
+          {{ dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'rejoin_result')))
+             | lossless.mysql_ha.lost_rows(dict(ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'witness_rows')))) }}

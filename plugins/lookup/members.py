@@ -19,7 +19,7 @@ options:
     type: list
     elements: str
   city:
-    description: Return only the database servers of this city.
+    description: Return only the members in this city.
     type: str
   witnesses:
     description:
@@ -62,9 +62,11 @@ class LookupModule(LookupBase):
         if self.get_option("witnesses"):
             lookup = lookup_loader.get("lossless.mysql_ha.hosts", loader=self._loader, templar=self._templar)
             found = lookup.run(["witness"], variables, optional=True, skippable=True)
-            return [witness(host, variables["hostvars"][host]) for host in found]
+            members = [witness(host, variables["hostvars"][host]) for host in found]
+        else:
+            members = self._servers(variables)
         city = self.get_option("city")
-        return [each for each in self._servers(variables) if city is None or fold(each["city"]) == fold(city) != ""]
+        return [each for each in members if city is None or fold(each["city"]) == fold(city) != ""]
 
     def _servers(self, variables: Any) -> list[dict[str, Any]]:
         hosts = self.get_option("hosts")

@@ -99,6 +99,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "flow_control"}
+    | {"witness"}
     | _HOUSEKEEPING,
     "migration": _SEMI_SYNC
     | _REPORTING

@@ -72,6 +72,7 @@ class Request:
     :param name: the archive name. If empty, it is derived from cluster, server and GTID set, so it is reproducible.
     :param data_directory: the base for relative names in the index, and the location of ``auto.cnf``. Defaults to the
         directory of the index.
+    :param files: the files to read, oldest first, if there is no index.
     """
 
     wanted: GtidSet
@@ -81,6 +82,10 @@ class Request:
     name: str = ""
     data_directory: str = ""
     allow_missing: bool = False
+    files: tuple[str, ...] = ()
+
+    def search(self) -> Search:
+        return search(list(self.files) or read_index(self.index, self.data_directory), self.wanted)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -243,7 +248,7 @@ def archive(request: Request, *, apply: bool, now: float, host: str) -> Archived
         _check_matches_request(request, target, existing, uuid)
         text = _diff_text(target, existing)
         return Archived(False, target, _result_values(target, existing), text, text)
-    result = search(read_index(request.index, request.data_directory), request.wanted)
+    result = request.search()
     if result.missing and not request.allow_missing:
         raise _not_found(request, result)
     manifest = _manifest(request, result, uuid, now, host)
@@ -477,7 +482,7 @@ def _check_matches_request(request: Request, target: str, existing: Mapping[str,
             raise _exists_error(target, f"its {key} is {existing[key]!r}, not {value!r}")
     if not existing["missing"]:
         return
-    result = search(read_index(request.index, request.data_directory), request.wanted)
+    result = request.search()
     if not request.allow_missing:
         raise _not_found(request, result)
     kept = {each["gtid"]: each["sha256"] for each in existing["transactions"]}

@@ -44,12 +44,18 @@ def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow
     :param executed: the primary's ``gtid_executed``. Promotions outside it, as after a GTID reset, prove nothing.
     :param promotions: membership records, oldest first.
     """
+    missed = missed_promotion(received, executed, promotions)
+    return received - GtidSet.parse(missed.inherited) if missed else EMPTY
+
+
+def missed_promotion(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow]) -> Optional[TermRow]:
+    """Return the first promotion from whose term a replica has nothing. The parameters are those of ``abandoned``."""
     for row in promotions:
         inherited = GtidSet.parse(row.inherited)
         first = _first_transaction(row.primary_uuid, inherited)
         if inherited and inherited | first <= executed and not first & received:
-            return received - inherited
-    return EMPTY
+            return row
+    return None
 
 
 def _first_transaction(server_uuid: str, inherited: GtidSet) -> GtidSet:

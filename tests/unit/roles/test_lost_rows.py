@@ -17,3 +17,17 @@ def test_the_report_names_each_archive_that_adds_rows_and_each_server_that_is_mi
     assert text.endswith(f"mysql_ha_given_up={A}:5-9,{B}:1")
     assert "db5 has not rejoined, and may have further rows" in text
     assert not report["complete"]
+
+
+def test_rows_that_only_a_witness_has_are_reported_and_an_unread_witness_is_named():
+    def has(gtids):
+        return {"lost": [{"gtids": gtids, "archive": "/w", "promoted_at": "noon", "contents": "3 row changes."}]}
+
+    servers = {"db2": {"code": "may_be_acknowledged", "evidence": {"gtids": f"{A}:5-6", "archive": "/x"}}}
+    report = lost_rows(servers, {"db2": has(f"{A}:5-6"), "ha1": has(f"{A}:7"), "ha2": {"skipped": True}})
+    located = [line for line in report["lines"] if line.startswith("Lost rows")]
+    assert located == ["Lost rows: db2:/x/rows.jsonl", "Lost rows: ha1:/w/rows.jsonl"]
+    assert "The primary lacks 3 transactions" in report["lines"][-2]
+    assert lost_rows({}, {"ha1": has(f"{A}:7")})["complete"]
+    unread = lost_rows({}, {"ha1": {"unreachable": True, "msg": "no route"}})
+    assert not unread["complete"] and "ha1 was not read" in unread["lines"][0]
