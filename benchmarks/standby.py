@@ -41,8 +41,11 @@ Figure = tuple[str, Series, float | None]
 
 
 def _clients(region: Region, count: int) -> Clients:
+    """Connect directly to the primary: a proxy's share of the latency would hide that of the standby."""
+    access, name = region.stage.cluster.access, region.stage.servers.primary()
+    primary = next(each for each in access.members if each.name == name)
     network = region.hosts.pid(region.home.application_host)
-    return Clients(*region.sites.endpoint(region.home), region.stage.cluster.access.writer, count, network)
+    return Clients(primary.host, primary.replication_port, access.writer, count, network)
 
 
 def _set_mode(region: Region, mode: str) -> None:
