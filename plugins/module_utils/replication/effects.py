@@ -7,6 +7,8 @@ Decisions are made in ``plan.py``. A step whose precondition fails raises an err
 from __future__ import annotations
 
 import dataclasses
+import functools
+import math
 import time
 from typing import Any, Callable, Mapping, Optional
 
@@ -330,10 +332,14 @@ class StepExecutor:
         self._require_primary_unchanged(session, state)
         semi_sync.end_waiting_commits(session, within=self._options.statement)
 
-    def _do_StopReceiver(
-        self, step: steps.StopReceiver, session: Session, state: ServerState, situation: Situation
+    def _do_StopReceivers(
+        self, step: steps.StopReceivers, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        receivers.stop(self._pool, step.name, within=self._options.connect)
+        stop = functools.partial(receivers.stop, self._pool, within=self._options.connect)
+        work = {name: functools.partial(stop, name) for name in (step.name, *step.others)}
+        for outcome in in_parallel(work, within=math.inf).values():
+            if isinstance(outcome, HaError):
+                raise outcome
 
     def _do_CatchUp(self, step: steps.CatchUp, session: Session, state: ServerState, situation: Situation) -> None:
         self._apply(session, state, situation, step.gtids, step.donor)

@@ -147,8 +147,10 @@ class _ForcedPlanner(Planner):
 
     def _stop_receivers(self) -> Optional[Decision]:
         """Otherwise a primary that returns now could send a replica what the survivor lacks."""
-        state = next(filter(_receives, (self.primary, *self.others)), None)
-        return steps.StopReceiver(state.name, state.server_uuid) if state else None
+        receiving = [state for state in (self.primary, *self.others) if _receives(state)]
+        if not receiving:
+            return None
+        return steps.StopReceivers(receiving[0].name, receiving[0].server_uuid, tuple(s.name for s in receiving[1:]))
 
     def _close(self) -> Optional[Decision]:
         own = self.primary

@@ -67,6 +67,8 @@ def predict_step(situation: Situation, desired: DesiredState, step: Step) -> Sit
     changed = _state(situation, desired, step, state)
     answers: dict[str, Answer] = dict(situation.observation.answers)
     answers[step.name] = changed
+    if isinstance(step, steps.StopReceivers):
+        answers.update({name: _with_stopped_receiver(situation.observation.states[name]) for name in step.others})
     observation = dataclasses.replace(situation.observation, answers=answers)
     return Situation(observation, facts)
 
@@ -139,7 +141,7 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
     if isinstance(step, steps.EndWaitingCommits):
         semi = _semi(state, source_enabled=False, source_active=False, wait_sessions=0)
         return change(state, semi_sync=semi, read_only=True, super_read_only=True, offline_mode=True)
-    if isinstance(step, steps.StopReceiver):
+    if isinstance(step, steps.StopReceivers):
         return _with_stopped_receiver(state)
     if isinstance(step, steps.CatchUp):
         return change(state, executed=state.executed | step.gtids)

@@ -139,13 +139,16 @@ class EndWaitingCommits:
 
 
 @dataclasses.dataclass(frozen=True)
-class StopReceiver:
+class StopReceivers:
+    """Stop the receivers of this member and of ``others`` at once: one that is connecting takes seconds to stop."""
+
     name: str
     server_uuid: str
+    others: tuple[str, ...] = ()
 
     @property
     def sentence(self) -> str:
-        return f"stop the receiver of {self.name}"
+        return f"stop the receiver of {', '.join((self.name, *self.others))}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -389,7 +392,7 @@ Step = Union[
     Clone,
     TakeOver,
     EndWaitingCommits,
-    StopReceiver,
+    StopReceivers,
     CatchUp,
     Repoint,
     ResetWitness,
