@@ -34,6 +34,7 @@ from drills.reconcile import cases as reconcile_cases
 from drills.reconcile import mutants as reconcile_mutants
 from drills.reconcile import run as reconcile
 from drills.runbook import run as runbook
+from drills.runbook import tutorial
 from drills.scenarios import BY_NAME, GATE, SCENARIOS
 from drills.standby import run as standby
 from drills.two_phase import mutants
@@ -299,6 +300,7 @@ def _maintenance() -> Iterator[Drill]:
             haproxy=name == unnoticed.NAME,
         )
     yield Drill(runbook.NAME, runbook.DESCRIPTION, MAINTENANCE, lambda o: runbook.run(o.cases), runbook.CASES)
+    yield Drill(tutorial.NAME, tutorial.DESCRIPTION, MAINTENANCE, lambda _o: tutorial.run(), needs=NOTHING)
     yield Drill(alerts.NAME, alerts.DESCRIPTION, MAINTENANCE, lambda _o: alerts.run(_open()), needs=CLUSTER)
     for name, (description, cases) in lifecycle.DRILLS.items():
         yield Drill(

@@ -1,1 +1,1 @@
-"""The drill that follows the runbook, with the commands and the expected headlines from that page."""
+"""The drills that follow the runbook and the tutorial, with the commands and the expected output from those pages."""

@@ -10,6 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui impor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import diagnose, headlines
 
 from drills.core import manual
+from drills.runbook import tutorial_page
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = yaml.safe_load((ROOT / "extensions/monitoring/alerts.yml").read_text())["groups"][0]["rules"]
@@ -48,3 +49,24 @@ def test_an_alert_links_to_an_existing_section(rule):
     for page, anchor in (link.split("#") for link in links):
         headings = re.findall(r"^#+ (.+)$", (ROOT / page).read_text(), re.MULTILINE)
         assert anchor in {re.sub(r"[^\w -]", "", each.lower()).replace(" ", "-") for each in headings}
+
+
+def tutorial_steps(heading):
+    return list(tutorial_page.steps(manual.section(heading, "tutorial.md")))
+
+
+def test_the_tutorials_blocks_are_read_as_commands_and_samples():
+    (setup,) = tutorial_steps("1. Create the hosts")
+    assert setup.commands.startswith("export ") and not setup.sample
+    site, status = tutorial_steps("2. Deploy")
+    assert site.commands.startswith("ansible-playbook ") and status.sample[-1].startswith("db3  replicating")
+    restore = next(each for each in tutorial_steps("6. Recover a dropped table") if "restore_before" in each.commands)
+    assert restore.commands.count("\n") == 1 and len(restore.sample) == 2
+
+
+def test_a_sample_matches_other_numbers_but_not_other_words_and_yields_the_real_identifier():
+    shown, real = "20261226T130310.111Z-905824cd", "20270103T090000.000Z-0123abcd"
+    step = tutorial_page.Step("history", (f"{shown}  db2 -> db1  proven  732 ms",))
+    missing, identifiers = tutorial_page.compare(step, f"{real}   db2 -> db3 proven 1.2 s")
+    assert (missing, tutorial_page.with_identifiers(f"ack {shown}", identifiers)) == ([], f"ack {real}")
+    assert tutorial_page.compare(step, f"{real}  db2 -> db3  unproven  1.2 s") == (list(step.sample), {})
