@@ -7,9 +7,12 @@ import contextlib
 import ipaddress
 import json
 import os
+import shutil
 import subprocess
 import sys
+from pathlib import Path
 
+import module_runner
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -281,3 +284,35 @@ def test_failover_is_proven_after_a_dropped_schema_was_repaired(witnessed):
     s1.kill()
     done = failover(mode="emergency")
     assert done.get("zero_loss") == "proven" and s2.sql(SUMMARY) == rows, done
+
+
+@pytest.mark.long
+def test_rows_that_only_the_witness_has_are_reported_after_a_forced_promotion(witnessed, tmp_path):
+    cluster, failover, witness = witnessed()
+    s1, s2 = cluster.servers
+
+    def report():
+        members, archives = [each.as_member() for each in cluster.servers], str(tmp_path / "archives")
+        given = {"members": members, "config": str(witness._config), "archive_directory": archives}
+        done = failover.result(module_runner.start(module_runner.Call("mysql_witness_rows", given, False)))
+        assert "lost" in done, done
+        return done
+
+    s2.sql("STOP REPLICA IO_THREAD")
+    s1.sql("INSERT INTO app.t VALUES (1, 'only the witness acknowledged this')")
+    assert report()["lost"] == []
+    witness.kill()
+    s1.kill()
+    assert failover(mode="last_server", primary="s2", decided_by="Ada").get("k") == 0
+    witness.start()
+    before = report()
+    (lost,) = before["lost"]
+    assert before["changed"] and "1 row changes in app.t" in lost["contents"]
+    shutil.rmtree(lost["archive"])
+
+    cluster.converge(members=(*cluster.members(), witness.member))
+    assert witness.state().follows(s2.value("@@server_uuid"))
+    assert report()["lost"] == [lost]
+    changes = [json.loads(line) for line in Path(lost["archive"], "rows.jsonl").read_text().splitlines()]
+    assert [each["table"] for each in changes if each.get("schema") == "app"] == ["t"]
+    assert not report()["changed"]
