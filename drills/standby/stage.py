@@ -22,8 +22,9 @@ from lab.errors import LabError
 OPERATOR = "drill-operator"
 LOAD = {"connections": 2, "fresh_connections": 1, "pause_ms": 60, "read_timeout": 5.0}
 _RECORD = "SELECT k, proof FROM lossless_ha.term ORDER BY revision DESC LIMIT 1"
+_ACKNOWLEDGEMENT = "SELECT acknowledgement FROM lossless_ha.term ORDER BY revision DESC LIMIT 1"
 _SOURCE = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status WHERE SERVICE_STATE = 'ON'"
-_STATUS = "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Rpl_semi_sync_{}_status'"
+_STATUS = "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Rpl_semi_sync_{}'"
 
 
 class Stage:
@@ -56,11 +57,17 @@ class Stage:
         """Return why not all servers replicate from a primary among ``active``, and exactly those with semi-sync."""
         primary = self.primary_among(active)
         uuid, found = self.hosts.sql(primary, "SELECT @@server_uuid"), []
+        by_sidecars = self.hosts.sql(primary, _ACKNOWLEDGEMENT) == "witness"
+        if (
+            by_sidecars
+            and (clients := int(self.hosts.sql(primary, _STATUS.format("source_clients")))) != len(active) - 1
+        ):
+            found.append(f"{primary} has {clients} semi-sync replicas")
         for name in self.servers.names:
             if name != primary and self.hosts.sql(name, _SOURCE) != uuid:
                 found.append(f"{name} does not replicate from {primary}")
-            semi_sync = self.hosts.sql(name, _STATUS.format("source" if name == primary else "replica"))
-            if (semi_sync == "ON") != (name in active):
+            semi_sync = self.hosts.sql(name, _STATUS.format("source_status" if name == primary else "replica_status"))
+            if (semi_sync == "ON") != (name == primary if by_sidecars else name in active):
                 found.append(f"semi-sync is {semi_sync} on {name}")
         return found if self.record(primary)[0] else [*found, "k is 0"]
 
