@@ -4,15 +4,16 @@
 import tarfile
 
 import pytest
-from waiting import eventually
 
 from harness.cluster import Cluster
 from harness.playbooks import Playbooks
 from harness.servers import Servers
+from lab.process import wait_until
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
 ROW = "INSERT INTO bundle.t VALUES (CONCAT('canary', CHAR(10), 'canary'))"
+SCHEMA = "SHOW DATABASES LIKE 'bundle'"
 ERROR = "SELECT MAX(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker"
 
 
@@ -31,7 +32,7 @@ def test_the_bundle_has_every_host_and_neither_secrets_nor_rows(tmp_path):
     try:
         unlogged(hosts, broken, ROW)
         hosts.sql(primary, ROW)
-        eventually(lambda: "canary" in hosts.sql(broken, ERROR))
+        wait_until(lambda: "canary" in hosts.sql(broken, ERROR), deadline=60, what="the error", hint=broken)
         hosts.inject(down, "host_gone")
         done = Playbooks(tmp_path).run("support_bundle")
     finally:
@@ -40,7 +41,7 @@ def test_the_bundle_has_every_host_and_neither_secrets_nor_rows(tmp_path):
         hosts.sql(broken, "START REPLICA")
         hosts.sql(primary, "DROP DATABASE bundle")
         for name in (broken, down):
-            eventually(lambda name=name: not hosts.sql(name, "SHOW DATABASES LIKE 'bundle'"), 120)
+            wait_until(lambda name=name: not hosts.sql(name, SCHEMA), deadline=120, what="the DROP", hint=name)
         cluster.repair()
     with tarfile.open(done.log.with_suffix("") / "support_bundle.tgz") as bundle:
         files = {

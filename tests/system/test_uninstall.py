@@ -4,13 +4,14 @@
 import re
 
 import pytest
-from waiting import eventually
 
 from harness.cluster import Cluster
 from harness.playbooks import Playbooks
+from lab.process import wait_until
 
 pytestmark = [pytest.mark.lab, pytest.mark.long]
 
+COUNT = "SELECT COUNT(*) FROM kept.t"
 LEFT = (
     "(systemctl list-units --plain; ps -eo args; nft list tables) | grep 'lossless.mysql.ha' | grep -v 'grep\\|slice'"
 )
@@ -40,7 +41,7 @@ def test_the_servers_go_on_without_the_collection(tmp_path):
         hosts.run(name, "systemctl", "restart", "mysql")
     hosts.sql(primary, "INSERT INTO kept.t VALUES (2)")
     for name in names:
-        eventually(lambda name=name: hosts.sql(name, "SELECT COUNT(*) FROM kept.t") == "2")
+        wait_until(lambda name=name: hosts.sql(name, COUNT) == "2", deadline=60, what="the second row", hint=name)
         assert hosts.sql(name, "SELECT @@read_only, @@log_bin").split() == [str(int(name != primary)), "1"]
         assert not hosts.sql(
             name, "SHOW DATABASES LIKE 'lossless%'; SELECT 1 FROM mysql.user WHERE User = 'lossless_admin'"
