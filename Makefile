@@ -109,8 +109,8 @@ drills: venv ## run the fault matrix: GATE=1, LOAD=insert, REPEAT=5, SCENARIO=na
 	$(DRILL) matrix $(SCENARIO)
 
 .PHONY: soak
-soak: venv ## inject random faults: MINUTES=30, SEED=, ROUND_SEED=, DRIVER=
-	$(DRILL) soak
+soak: venv ## run a week of single faults, and plot what could grow: MINUTES=30, SEED=, MUTANT=; with DRIVER= or ROUND_SEED=, rounds of combined faults
+	$(DRILL) $(if $(DRIVER)$(ROUND_SEED),soak,week)
 
 .PHONY: drills-ansible
 drills-ansible: lab-up ## run every drill of the failover_drill playbook, including one that must fail

@@ -84,6 +84,8 @@ _SAMPLED: Sequence[tuple[str, str, str, Limit | None]] = (
     # Failover journals and rejoin archives are evidence, and never removed.
     (names.DISK, names.CONTROL_FILES, "MiB", Limit(1.0, per_fault=0.03)),
     (names.DISK, names.DATABASE_FILES, "MiB", Limit(2.0, per_fault=0.03)),
+    # Each of three sidecars fills a file of 16 MiB before it deletes the previous one.
+    (names.DISK, names.WITNESS_FILES, "MiB", Limit(48.0)),
     (names.DISK, names.BINLOG_ARCHIVE, "MiB", Limit(8.0, warm_up=_RETENTION_SETTLES)),
     (names.DISK, names.FULL_BACKUPS, "", Limit(2.0, warm_up=_RETENTION_SETTLES)),
     # Each holds the ledger, which grows with every commit.

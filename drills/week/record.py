@@ -9,6 +9,7 @@ from typing import Any
 MANAGER, KEEPERS, ARCHIVER = "manager", "keepers", "archiver"
 MEMORY, THREADS, DESCRIPTORS, DISK, FAILOVER = "memory", "threads", "descriptors", "disk", "failover"
 CONTROL_FILES, DATABASE_FILES = "files on the manager's host", "files on the database hosts"
+WITNESS_FILES = "current files of the sidecars"
 BINLOG_ARCHIVE, FULL_BACKUPS, FULL_BACKUP_SIZE = "archived binlog", "full backups", "size of the full backups"
 
 

@@ -25,6 +25,7 @@ from lab.names import short_name
 EVERY = 10.0
 ARCHIVER_UNIT = "lossless-mysql-ha-stream"
 _PARENTS = ("etc", "run", "var/cache", "var/lib")
+_WITNESS_FILES = "var/lib/lossless-mysql-ha-witness/witness.[0-9]*"
 _MIB = 1 << 20
 
 
@@ -48,13 +49,16 @@ def measure_process(root: Path, pid: int) -> dict[str, float]:
 
 
 def measure_directories(directories: Iterable[Path]) -> float:
-    """Return the size of their files in MiB. Files may vanish meanwhile."""
+    """Return the size of their files in MiB, without a witness's current ones. Files may vanish meanwhile."""
+    found = (Path(parent, name) for each in directories for parent, _below, files in os.walk(each) for name in files)
+    return measure_files(each for each in found if not each.match(_WITNESS_FILES))
+
+
+def measure_files(files: Iterable[Path]) -> float:
     size = 0
-    for directory in directories:
-        for parent, _directories, files in os.walk(directory):
-            for name in files:
-                with contextlib.suppress(FileNotFoundError):
-                    size += os.lstat(os.path.join(parent, name)).st_size
+    for each in files:
+        with contextlib.suppress(FileNotFoundError):
+            size += each.lstat().st_size
     return round(size / _MIB, 3)
 
 
@@ -82,6 +86,7 @@ def take(cluster: Cluster, at: float, faults: int) -> Sample:
     values[names.DISK] = {
         names.CONTROL_FILES: measure_hosts(CONTROL_HOST),
         names.DATABASE_FILES: measure_hosts(*servers),
+        names.WITNESS_FILES: measure_files(each for name in servers for each in roots[name].glob(_WITNESS_FILES)),
         names.BINLOG_ARCHIVE: measure_directories([repository / "stream"]),
         # With those that were interrupted.
         names.FULL_BACKUPS: sum(each.is_dir() for each in (repository / "full").iterdir()),

@@ -184,13 +184,15 @@ def test_sample_measures_processes_and_directories(tmp_path, monkeypatch):
     (tmp_path / "proc").symlink_to("/proc")
     (tmp_path / "var/lib/lossless-mysql-ha-backup/full/one").mkdir(parents=True)
     (tmp_path / "var/lib/lossless-mysql-ha-backup/full/one/data").write_bytes(bytes(1 << 19))
+    (tmp_path / "var/lib/lossless-mysql-ha-witness").mkdir()
+    (tmp_path / "var/lib/lossless-mysql-ha-witness/witness.000001").write_bytes(bytes(1 << 18))
     monkeypatch.setattr(samples, "path_on", lambda *_all: tmp_path)
     monkeypatch.setattr(samples.units, "main_pid", lambda *_all: os.getpid())
     cluster = mock.Mock(access=SimpleNamespace(members=[SimpleNamespace(name=each) for each in ("db1", "Pay-DB2")]))
     values = samples.take(cluster, 1.0, 0).values
     assert all(subject in values[topic] for topic, subject, _unit, _limit in growth._SAMPLED)
     assert values["descriptors"]["keepers"] == 2 * values["descriptors"]["keeper on db2"] > 0
-    assert list(values["disk"].values()) == [0.5, 1.0, 0.0, 1, 0.5]
+    assert list(values["disk"].values()) == [0.5, 1.0, 0.5, 0.0, 1, 0.5]
     assert samples.measure_process(tmp_path, 0) == {}
 
 

@@ -34,7 +34,9 @@ def selected(line):
         ("drill SCENARIO=total_loss CASE=innodb_cluster", "total_loss main lab-up innodb_cluster"),
         ("drill SCENARIO=power_loss CASE=innodb_cluster", "power_loss power venv innodb_cluster"),
         ("drill SCENARIO=cluster_month", "cluster_month main lab-up"),
-        ("soak", "soak main deployed"),
+        ("soak", "week main managed"),
+        ("soak DRIVER=procedure", "soak main deployed"),
+        ("soak ROUND_SEED=7", "soak main deployed"),
     ],
 )
 def test_make_selects_the_drill_its_lab_and_its_prerequisite(line, expected):
