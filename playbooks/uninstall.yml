@@ -49,13 +49,14 @@
 
     - name: Require one primary
       ansible.builtin.assert:
-        that: uninstall_roles.count('primary') == 1 or uninstall_roles is not any
+        that: uninstall_primaries | length == 1 or uninstall_roles is not any
         fail_msg: >-
-          {{ uninstall_roles.count('primary') }} servers are writable. Repair the cluster first: see the playbook
+          {{ uninstall_primaries | length }} servers are writable. Repair the cluster first: see the playbook
           lossless.mysql_ha.status. Nothing was changed.
         quiet: true
       vars:
         uninstall_roles: "{{ uninstall_servers | map('extract', hostvars, ['uninstall_found', 'role']) | list }}"
+        uninstall_primaries: "{{ uninstall_roles | select('equalto', 'primary') | list }}"
       run_once: true
 
     - name: Show the steps
