@@ -55,7 +55,8 @@ def _pattern(line: str) -> str:
 
 def compare(step: Step, output: str) -> tuple[list[str], dict[str, str]]:
     """Return the lines of the sample that the output lacks, and the real value of each identifier in the others."""
-    missing, identifiers = [], {}
+    missing = []
+    identifiers: dict[str, str] = {}
     for line in step.sample:
         if found := re.search(_pattern(line), output):
             identifiers.update(zip(re.findall(_IDENTIFIER, line), found.groups(), strict=True))

@@ -4,7 +4,7 @@
 - name: Decode the lost rows that the witness has
   lossless.mysql_ha.mysql_witness_rows:
     cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
-    members: "{{ query('lossless.mysql_ha.members') }}"
+    servers: "{{ query('lossless.mysql_ha.members') }}"
   failed_when: false
   ignore_unreachable: true
   any_errors_fatal: false

@@ -19,6 +19,15 @@ description:
   - Run it as root on the witness's host. On a host without a witness of this cluster, it finds nothing.
   - The playbooks C(rejoin_city) and C(rejoin) run it.
 options:
+  cluster:
+    description: The name of the cluster.
+    type: str
+    default: mysql
+  servers:
+    description: The database servers, as P(lossless.mysql_ha.members#lookup) returns them.
+    type: list
+    elements: dict
+    required: true
   config:
     description: The witness's configuration file, which names its directory and its database account.
     type: path
@@ -29,7 +38,6 @@ options:
     default: /var/lib/lossless-mysql-ha/archive
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
-  - lossless.mysql_ha.members
 attributes:
   check_mode:
     support: full
@@ -47,7 +55,7 @@ EXAMPLES = r"""
 - name: Decode the rows that were lost
   lossless.mysql_ha.mysql_witness_rows:
     cluster: ledger
-    members: "{{ query('lossless.mysql_ha.members') }}"
+    servers: "{{ query('lossless.mysql_ha.members') }}"
   become: true
   register: witness_rows
 """
@@ -85,7 +93,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import ar
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import config
 
 SPEC: dict[str, Any] = {
-    **glue.MEMBERS_SPEC,
+    "cluster": {"type": "str", "default": "mysql"},
+    "servers": {"type": "list", "elements": "dict", "required": True},
     "config": {"type": "path", "default": config.PATH},
     "archive_directory": {"type": "path", "default": "/var/lib/lossless-mysql-ha/archive"},
 }
@@ -96,7 +105,7 @@ def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None
     witness = witness_rows.find_witness(cluster, params["config"])
     if witness is None:
         return glue.Outcome(False, {"lost": []})
-    history = witness_rows.read_history(glue.members(params), witness.login)
+    history = witness_rows.read_history(params["servers"], witness.login)
     decoded = witness_rows.decode(witness.directory, history, cluster=cluster, archives=archives, apply=not check_mode)
     lost = [
         {

@@ -7,12 +7,13 @@ primary. If the old primary's disk is gone, these files may have the only copy o
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import glob
 import os
 import socket
 import time
-from typing import Iterator, Optional, Sequence
+from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..binlog import archive
 from ..errors import HaError
@@ -27,7 +28,7 @@ from ..witness import config, segment, tail
 from .local_host import json_field, numbered_files
 
 WITHIN = 10.0
-_ATTEMPTS = 3
+_RETRIES = 2
 
 
 @dataclasses.dataclass(frozen=True)
@@ -52,7 +53,7 @@ def find_witness(cluster: str, path: str) -> Optional[config.Config]:
     return config.load(path) if os.path.exists(path) and json_field(path, "cluster") in ("", cluster) else None
 
 
-def read_history(members: Sequence[Member], login: Login) -> History:
+def read_history(servers: Sequence[Mapping[str, Any]], login: Login) -> History:
     """Return the history of the reachable server that has the latest promotion.
 
     :raises HaError: ``no_server_answers``.
@@ -62,6 +63,7 @@ def read_history(members: Sequence[Member], login: Login) -> History:
         promotions = schema.read_promotions(session, within=WITHIN)
         return History(GtidSet.parse(session.one("SELECT @@gtid_executed AS g", within=WITHIN)["g"]), promotions)
 
+    members = [Member(each["name"], each["host"], int(each["port"])) for each in servers]
     pool = Pool(members, login, connect_within=WITHIN / 2)
     try:
         answers = pool.on_each([each.name for each in members], read, within=WITHIN)
@@ -119,17 +121,16 @@ def decode(
         request = archive.Request(lost.gtids, "", archives, label, data_directory=directory, files=lost.paths)
         return archive.archive(request, apply=apply, now=time.time(), host=socket.gethostname())
 
-    # The witness is running, so it may delete a file, or move it to its archive, at any moment.
-    for _attempt in range(_ATTEMPTS):
+    def attempt() -> list[tuple[Lost, archive.Archived]]:
         try:
             found = {(each.promotion.term, each.gtids): each for each in find(directory, history)}
-            return [(each, write(each)) for each in found.values()]
         except OSError as error:
-            failure = HaError(
-                "witness_unreadable",
-                f"cannot read the witness's files: {error}",
-                next_step="Run as root on the witness's host. If a file has vanished, run again.",
-            )
-        except HaError as error:
-            failure = error
-    raise failure
+            hint = "Run as root on the witness's host. If a file has vanished, run again."
+            raise HaError("witness_unreadable", f"cannot read the witness's files: {error}", next_step=hint) from error
+        return [(each, write(each)) for each in found.values()]
+
+    # The witness is running, so it may delete a file, or move it to its archive, at any moment.
+    for _retry in range(_RETRIES):
+        with contextlib.suppress(HaError):
+            return attempt()
+    return attempt()

@@ -293,7 +293,7 @@ def test_rows_that_only_the_witness_has_are_reported_after_a_forced_promotion(wi
 
     def report():
         members, archives = [each.as_member() for each in cluster.servers], str(tmp_path / "archives")
-        given = {"members": members, "config": str(witness._config), "archive_directory": archives}
+        given = {"servers": members, "config": str(witness._config), "archive_directory": archives}
         done = failover.result(module_runner.start(module_runner.Call("mysql_witness_rows", given, False)))
         assert "lost" in done, done
         return done
