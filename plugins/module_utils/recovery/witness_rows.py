@@ -63,7 +63,7 @@ def read_history(servers: Sequence[Mapping[str, Any]], login: Login) -> History:
         promotions = schema.read_promotions(session, within=WITHIN)
         return History(GtidSet.parse(session.one("SELECT @@gtid_executed AS g", within=WITHIN)["g"]), promotions)
 
-    members = [Member(each["name"], each["host"], int(each["port"])) for each in servers]
+    members = [Member(each["name"], each["host"], int(each.get("port", Member.port))) for each in servers]
     pool = Pool(members, login, connect_within=WITHIN / 2)
     try:
         answers = pool.on_each([each.name for each in members], read, within=WITHIN)
