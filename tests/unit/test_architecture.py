@@ -105,7 +105,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     | _REPORTING
     | _SERVICE
     | {"rows", "http_service", "atomic_json", "journal", "backup", "restore", "consistency", "group", "recovery"}
-    | {"flow_control", "upgrade"}
+    | {"flow_control", "upgrade", "witness"}
     | _HOUSEKEEPING,
     "adoption": _SEMI_SYNC | _SERVICE | _HOUSEKEEPING | {"group", "journal", "flow_control"},
     "upgrade": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "atomic_json", "backup"},
