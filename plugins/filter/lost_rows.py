@@ -80,10 +80,8 @@ def lost_rows(by_host: Mapping[str, Result], witnesses: Optional[Mapping[str, Re
         _Archive(host, GtidSet.parse(r["surplus"]), r["archive"]) for host, r in results.items() if "surplus" in r
     ]
     archives += [_Archive(host, GtidSet.parse(each["gtids"]), each["archive"]) for host, each in waiting.items()]
-    on_servers, lines = (
-        union(each.gtids for each in archives),
-        [_describe(host, each) for host, each in results.items()],
-    )
+    on_servers = union(each.gtids for each in archives)
+    lines = [_describe(host, each) for host, each in results.items()]
     for host, result in witnesses.items():
         lines += _describe_witness(host, result)
         archives += [_Archive(host, GtidSet.parse(each["gtids"]), each["archive"]) for each in result.get("lost", ())]

@@ -49,5 +49,5 @@ def test_the_servers_go_on_without_the_collection(tmp_path):
         hosts.run(name, "sh", "-c", "rm /etc/mysql/*/zz-server.cnf /etc/systemd/system/mysql.service.d/server.conf")
 
     hosts.sql(primary, "DROP DATABASE kept")
-    Playbooks(tmp_path).run("site")
+    Playbooks(tmp_path).run("site", mysql_ha_restart_primary=True)
     assert cluster.primary().name == primary
