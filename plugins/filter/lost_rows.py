@@ -58,6 +58,9 @@ def _describe_witness(host: str, result: Result) -> Iterator[str]:
             f"The witness on {host} has {len(GtidSet.parse(each['gtids']))} transactions that the promotion at"
             f" {each['promoted_at']} has lost. {each['contents']}"
         ).rstrip()
+    if "lost" in result and result.get("unanswered"):
+        servers = ", ".join(result["unanswered"])
+        yield f"The witness on {host} cannot reach {servers}. If that includes the primary, it may have further rows."
 
 
 def _locate(archives: Sequence[_Archive]) -> Iterator[str]:

@@ -61,6 +61,11 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+unanswered:
+  description: The servers that did not answer. If one of them is the primary, RV(lost) may be incomplete.
+  returned: success
+  type: list
+  elements: str
 lost:
   description: What each unproven promotion has lost of the witness's transactions.
   returned: success
@@ -104,7 +109,7 @@ def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None
     cluster, archives = params["cluster"], params["archive_directory"]
     witness = witness_rows.find_witness(cluster, params["config"])
     if witness is None:
-        return glue.Outcome(False, {"lost": []})
+        return glue.Outcome(False, {"lost": [], "unanswered": []})
     history = witness_rows.read_history(params["servers"], witness.login)
     decoded = witness_rows.decode(witness.directory, history, cluster=cluster, archives=archives, apply=not check_mode)
     lost = [
@@ -117,7 +122,8 @@ def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None
         }
         for each, archived in decoded
     ]
-    return glue.Outcome(any(archived.changed for _each, archived in decoded), {"lost": lost})
+    changed = any(archived.changed for _each, archived in decoded)
+    return glue.Outcome(changed, {"lost": lost, "unanswered": list(history.unreachable)})
 
 
 def main() -> None:

@@ -19,6 +19,7 @@ from ..binlog import archive
 from ..errors import HaError
 from ..gtid import GtidSet, union
 from ..server import schema
+from ..server.executed import read_executed
 from ..server.pool import Pool
 from ..server.session import Login, Session
 from ..server.state import Member, TermRow
@@ -33,10 +34,11 @@ _RETRIES = 2
 
 @dataclasses.dataclass(frozen=True)
 class History:
-    """A server's ``gtid_executed``, and its promotions, oldest first."""
+    """A server's ``gtid_executed``, and its promotions, oldest first. An ``unreachable`` one may know a later one."""
 
     executed: GtidSet
     promotions: tuple[TermRow, ...]
+    unreachable: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -61,7 +63,7 @@ def read_history(servers: Sequence[Mapping[str, Any]], login: Login) -> History:
 
     def read(session: Session) -> History:
         promotions = schema.read_promotions(session, within=WITHIN)
-        return History(GtidSet.parse(session.one("SELECT @@gtid_executed AS g", within=WITHIN)["g"]), promotions)
+        return History(read_executed(session, within=WITHIN), promotions)
 
     members = [Member(each["name"], each["host"], int(each.get("port", Member.port))) for each in servers]
     pool = Pool(members, login, connect_within=WITHIN / 2)
@@ -70,7 +72,9 @@ def read_history(servers: Sequence[Mapping[str, Any]], login: Login) -> History:
     finally:
         pool.close()
     if histories := [each for each in answers.values() if isinstance(each, History)]:
-        return max(histories, key=lambda each: max((row.term for row in each.promotions), default=0))
+        latest = max(histories, key=lambda each: max((row.term for row in each.promotions), default=0))
+        unreachable = tuple(name for name, each in answers.items() if not isinstance(each, History))
+        return dataclasses.replace(latest, unreachable=unreachable)
     raise HaError(
         "no_server_answers",
         "no database server answers the witness: " + "; ".join(str(each or "timeout") for each in answers.values()),

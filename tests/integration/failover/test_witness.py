@@ -307,6 +307,7 @@ def test_rows_that_only_the_witness_has_are_reported_after_a_forced_promotion(wi
     witness.start()
     before = report()
     (lost,) = before["lost"]
+    assert before["unanswered"] == ["s1"]
     assert before["changed"] and "1 row changes in app.t" in lost["contents"]
     shutil.rmtree(lost["archive"])
 

@@ -29,5 +29,6 @@ def test_rows_that_only_a_witness_has_are_reported_and_an_unread_witness_is_name
     assert located == ["Lost rows: db2:/x/rows.jsonl", "Lost rows: ha1:/w/rows.jsonl"]
     assert "The primary lacks 3 transactions" in report["lines"][-2]
     assert lost_rows({}, {"ha1": has(f"{A}:7")})["complete"]
+    assert "cannot reach db4" in lost_rows({}, {"ha1": {"lost": [], "unanswered": ["db4"]}})["lines"][0]
     unread = lost_rows({}, {"ha1": {"unreachable": True, "msg": "no route"}})
     assert not unread["complete"] and "ha1 was not read" in unread["lines"][0]
