@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Callable, Iterator
 from functools import partial
 
@@ -13,6 +14,8 @@ from harness import keeper, manager
 from harness.manager import CONTROL_HOST
 
 Case = Callable[[Incident], Iterator[Check]]
+_BEYOND_WRITE_STALL = 15.0
+"""Seconds after which the manager would have moved a primary that admits no clients."""
 
 
 def primary_dead(it: Incident) -> Iterator[Check]:
@@ -41,7 +44,7 @@ def failover_refused(it: Incident) -> Iterator[Check]:
     yield it.shows("A failover is not acknowledged")
     for recovery in re.findall(r"mysql-ha ack (\S+)", it.status()):
         it.follow("A failover is not acknowledged", 1, 2, id=recovery)
-    yield eventually("resolved", lambda: [] if it.status().startswith("OK") else [it.status()], 30.0)
+    yield it.is_ok()
 
 
 def replicas_stopped(it: Incident) -> Iterator[Check]:
@@ -94,9 +97,12 @@ def schema_damaged(it: Incident) -> Iterator[Check]:
 
 def semi_sync_off(it: Incident) -> Iterator[Check]:
     it.inject(it.primary, "semi_sync_off")
+    time.sleep(_BEYOND_WRITE_STALL)
     yield it.shows("Commits are at risk")
     it.follow("Commits are at risk", 1)
     yield it.writes()
+    yield it.is_ok()
+    yield expect("resolved", it.stage.servers.primary() == it.primary, "the primary has not moved")
 
 
 def out_of_service(it: Incident) -> Iterator[Check]:
@@ -115,7 +121,7 @@ def manager_cut_off(it: Incident) -> Iterator[Check]:
 def manager_down(it: Incident) -> Iterator[Check]:
     it.hosts.run(CONTROL_HOST, "systemctl", "stop", manager.UNIT)
     it.follow("The manager is down", 1, 2)
-    yield eventually("resolved", lambda: [] if it.status().startswith("OK") else [it.status()], 30.0)
+    yield it.is_ok()
 
 
 CASES: dict[str, Case] = {

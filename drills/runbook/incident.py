@@ -60,6 +60,9 @@ class Incident:
             with (self.stage.directory / "commands.txt").open("a") as transcript:
                 transcript.write(f"$ {' '.join(words)}\n{output}\n")
 
+    def is_ok(self) -> Check:
+        return eventually("resolved", lambda: [] if (status := self.status()).startswith("OK") else [status], 30.0)
+
     def writes(self) -> Check:
         began = time.time()
         return expect("writes", commits_since(self._writer, began), f"after {time.time() - began:.0f} s")

@@ -127,8 +127,8 @@ def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optiona
     if mark.heartbeat_stall >= timing.stall:
         return WAITING
     term = watched.term
-    waits = sample.source_enabled and (sample.clients is None or sample.source_active)
-    return OPEN if waits and (term is None or sample.wait_count >= term.k > 0) else UNSAFE
+    waits = sample.waits_for(0) if term is None else term.k > 0 and sample.waits_for(term.k)
+    return OPEN if waits else UNSAFE
 
 
 def _committed(

@@ -125,6 +125,10 @@ class Sample:
         """Return whether the server is read-only, and its applier needs more acknowledgements than it has replicas."""
         return self.source_enabled and not self.writable and not self.offline and (self.clients or 0) < self.wait_count
 
+    def waits_for(self, k: int) -> bool:
+        """Return whether each commit on this server waits for at least k acknowledgements."""
+        return self.source_enabled and (self.clients is None or self.source_active) and self.wait_count >= k
+
     def attached_to(self, server_uuid: str) -> bool:
         """Return whether the receiver reports that it is connected to that server."""
         return self.receiver == ON and self.source_uuid == server_uuid

@@ -104,7 +104,7 @@ def update(before: Record, watched: ClusterState, primary: str, timing: Timing) 
     if not isinstance(sample, Sample):
         # Only the replicas show whether it still commits.
         return dataclasses.replace(record, committed_at=now) if arriving else record
-    record = dataclasses.replace(record, sample=sample, routing_from=_routing_from(before, sample))
+    record = dataclasses.replace(record, sample=sample, routing_from=_routing_from(before, sample, watched))
     if last is None:
         return record
     if sample.activity and last.activity and sample.activity is not last.activity:
@@ -116,8 +116,18 @@ def update(before: Record, watched: ClusterState, primary: str, timing: Timing) 
     return _with_refusals(record, last, sample)
 
 
-def _routing_from(before: Record, sample: Sample) -> float:
+def _lacks_semi_sync(primary: Sample, watched: ClusterState) -> bool:
+    """Return whether commits return without k acknowledgements.
+
+    The keeper then shuts clients out on purpose, and no move could be proven. The fix is to restore semi-sync.
+    """
+    return bool(primary.writable and watched.term and watched.term.k and not primary.waits_for(watched.term.k))
+
+
+def _routing_from(before: Record, sample: Sample, watched: ClusterState) -> float:
     """Return when the keeper's problem began. It reports one only after several tests have failed."""
+    if _lacks_semi_sync(sample, watched):
+        return math.inf
     lasted = [each.seconds for each in sample.keeper_problems or () if each.blocks_writes]
     return min(before.routing_from, sample.asked_at - min(max(lasted), REPORT_DELAY)) if lasted else math.inf
 
@@ -167,7 +177,7 @@ def find(
     if now - record.committed_at >= timing.stall:
         yield _no_commit(record, watched, primary)
     sample = recent_sample(mark)
-    if sample and sample.routing_problem:
+    if sample and sample.routing_problem and not _lacks_semi_sync(sample, watched):
         yield Symptom(ROUTING, f"{primary}: {sample.routing_problem}", record.routing_from)
     if proxies and all(primary in each.cut_off for each in proxies):
         cause = f"no proxy can reach {primary} ({', '.join(each.name for each in proxies)})"

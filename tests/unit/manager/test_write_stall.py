@@ -192,6 +192,16 @@ def test_routing_problem_moves_the_primary_unless_all_have_it():
     assert cluster.status.level == severity.PERSON
 
 
+@pytest.mark.parametrize("changed", [{"source_enabled": False}, {"source_active": False}, {"wait_count": 0}])
+def test_primary_without_semi_sync_is_reported_as_such_and_stays_after_its_repair(changed):
+    closed = {"keeper_problems": (Problem("lease_not_held", "its keeper admits no clients"),)}
+    cluster = Cluster()
+    assert cluster.run(60, having(**closed, **changed), commits=always) is None
+    assert cluster.status.level == severity.PERSON and cluster.status.impact == "commits at risk"
+    assert "lossless.mysql_ha.site" in cluster.status.next_step
+    assert cluster.run(60, having(**closed), commits=always) == 10.5, "the keeper gets the whole limit to reopen"
+
+
 def proxy(*cut_off):
     return ProxyReport("app", dict.fromkeys(cut_off, START), frozenset({"db1", "db2", "db3"} - set(cut_off)))
 
