@@ -101,6 +101,7 @@ def prepare_drain(run: Run, start: Start) -> bool:
     with watching_primary(start):
         if run.effects.keeper_reply(start.old_primary) is None:
             return False
+        run.effects.connect_ahead(start.old_primary)
     return _ask(run, start, start.old_primary, {"step": PREPARE, "limit": run.request.block_budget})
 
 

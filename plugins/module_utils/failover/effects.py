@@ -123,6 +123,7 @@ class LiveEffects:
         self._silent = {*silent, stalled}
         self._stalled = stalled
         self._polls: dict[str, concurrent.futures.Future[Observation]] = {}
+        self._spare_sessions: dict[str, Session] = {}
 
     # --- reading -----------------------------------------------------------------------------------------------------
     def clock(self) -> float:
@@ -231,6 +232,8 @@ class LiveEffects:
     def release_locks(self) -> None:
         """Release the locks. A lost connection has already released its lock."""
         self._locks.release()
+        while self._spare_sessions:
+            self._spare_sessions.popitem()[1].close()
 
     def _session(self, name: str) -> Session:
         """Return a member's connection. For a locked member this is always the one that holds the lock.
@@ -241,6 +244,8 @@ class LiveEffects:
 
     def _extra_session(self, name: str) -> Session:
         """Open a second connection to a member, for work that must run while a statement waits on the first."""
+        if spare := self._spare_sessions.pop(name, None):
+            return spare
         member = self._members.member(name)
         return Session.connect(name, member.host, member.port, self._members.login, within=self._deadline)
 
@@ -604,6 +609,10 @@ class LiveEffects:
     def tell_flow_control(self, name: str, request: str) -> None:
         """Pass a request to the primary's keeper (see ``CATCH_UP_PREFIX``). It ends with this run's connection."""
         set_signal(self._session(name), CATCH_UP_PREFIX + request, True, within=self._deadline)
+
+    def connect_ahead(self, name: str) -> None:
+        """Open the second connection of ``close_writes`` now, so that held clients do not wait for its login."""
+        self._spare_sessions[name] = self._extra_session(name)
 
     def close_writes(self, name: str, budget: float) -> None:
         """Block writes within ``budget`` seconds, or leave the server writable.

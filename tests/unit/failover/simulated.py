@@ -572,6 +572,9 @@ class LiveEffects:
         server.writable = True
         self.cluster.note_open(name)
 
+    def connect_ahead(self, name: str) -> None:
+        self._server(name)
+
     def close_writes(self, name: str, budget: float) -> None:
         self._boundary(f"close_writes {name}")
         server = self._server(name)

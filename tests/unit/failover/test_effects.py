@@ -163,6 +163,18 @@ def test_close_writes_with_failed_rollback_does_not_claim_nothing_changed(pool: 
     assert pool.log[-3:] == [SUPER, ARMED, READ_ONLY]
 
 
+def test_close_writes_needs_no_login_after_connect_ahead(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
+    used, unused, live = Session(), Session(), effects(pool)
+    logins = iter((used, unused))
+    monkeypatch.setattr(effects_module.Session, "connect", lambda *_where, **_how: next(logins))
+    live.connect_ahead("db1")
+    live.close_writes("db1", 5)
+    assert BLOCK in pool.log and not used.usable
+    live.connect_ahead("db1")
+    live.release_locks()
+    assert not unused.usable
+
+
 def test_close_writes_propagates_other_errors(pool: Pool) -> None:
     pool.opened[0].errors = {BLOCK: failed(1227)}
     with pytest.raises(StatementFailed) as caught:
