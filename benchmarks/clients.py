@@ -96,6 +96,10 @@ class Clients:
         for process, _pipe in self._workers:
             process.join(_ANSWER_SECONDS)
 
+    def run_on(self, cores: Sequence[int]) -> None:
+        for process, _pipe in self._workers:
+            os.sched_setaffinity(process.pid, cores)
+
     def insert(self, seconds: float, statement: str = "") -> Outcome:
         """Run all clients for the given time.
 

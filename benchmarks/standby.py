@@ -1,7 +1,8 @@
 """A standby city 80 ms away: its cost in commit latency, its RPO, a planned move, and a forced promotion.
 
-All servers share this machine's cores and disk, which those of a real standby do not. So the latency is measured twice:
-while the standby applies, and while it only receives, without syncing. The primary does the same work in both cases.
+A real standby has its own cores and disks. For the commit latency, it therefore gets a core of its own. It still shares
+the disk, so it is measured twice: while it applies, and while it only receives, without syncing. The primary does the
+same work in both cases, and ``commit_sending`` is that work: the CPU time of its dump threads for the standby.
 """
 
 from __future__ import annotations
@@ -16,18 +17,22 @@ from contextlib import ExitStack, closing
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
+from benchmarks import ballast
 from benchmarks.clients import CREATE, TABLE, Clients
 from benchmarks.figures import Series
 from benchmarks.interleave import alternating
 from benchmarks.result import Result
 from drills.standby.region import Region
 from drills.standby.stage import Stage, commits_since, longest_pause
+from harness import cores
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.paths import WORK
 
 NAME = "standby"
-_SECONDS, _FULL_LOAD = 3.0, 16
+_SECONDS, _FULL_LOAD, _ROUNDS_PER_RUN = 2.0, 16, 5
+_MEGABYTES = 1000
+"""The data size in the forced promotion. The drill ``standby_region`` has nearly none."""
 _MODES = {
     "absent": "STOP REPLICA",
     "receiving": "STOP REPLICA SQL_THREAD; SET GLOBAL sync_relay_log = 10000",
@@ -36,6 +41,10 @@ _MODES = {
 _RECEIVED = (
     "SELECT UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(LAST_QUEUED_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) AS seconds"
     " FROM performance_schema.replication_connection_status"
+)
+_SENDERS = (
+    "SELECT THREAD_OS_ID FROM performance_schema.threads"
+    " WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%' AND PROCESSLIST_HOST IN ({})"
 )
 Figure = tuple[str, Series, float | None]
 
@@ -53,16 +62,32 @@ def _set_mode(region: Region, mode: str) -> None:
         region.hosts.sql(name, _MODES[mode])
 
 
+def _sending_seconds(region: Region, primary: str) -> float:
+    """Return the CPU time so far of the primary's dump threads for the standby."""
+    members = region.stage.cluster.access.members
+    hosts = ", ".join(f"'{each.host}'" for each in members if each.name in region.far.members)
+    files = [f"/proc/{thread}/schedstat" for thread in region.hosts.sql(primary, _SENDERS.format(hosts)).split()]
+    return sum(int(line.split()[0]) for line in region.hosts.run(primary, "cat", *files).splitlines()) / 1e9
+
+
 def _latency(region: Region, runs: int) -> Iterator[Figure]:
     found: dict[str, list[float]] = {mode: [] for mode in _MODES}
-    with _clients(region, 1) as clients:
-        for _number, mode in alternating(list(_MODES), 3 * runs):
+    far, primary = region.far, region.stage.servers.primary()
+    with (
+        _clients(region, 1) as clients,
+        cores.set_apart(region.hosts, (*far.members, far.manager_host, far.application_host)) as home_cores,
+    ):
+        clients.run_on(home_cores)
+        before, commits = _sending_seconds(region, primary), clients.insert(_SECONDS).commits
+        yield "commit_sending", Series("ms", ((_sending_seconds(region, primary) - before) * 1000 / commits,)), None
+        for _number, mode in alternating(list(_MODES), _ROUNDS_PER_RUN * runs):
+            region.stage.servers.catch_up()
             try:
                 _set_mode(region, mode)
                 found[mode].append(statistics.median(clients.insert(_SECONDS).latencies) * 1000)
             finally:
                 _set_mode(region, "applying")
-            region.stage.servers.catch_up()
+    region.stage.servers.catch_up()
     yield "commit_without", Series("ms", tuple(found["absent"])), None
     for mode in ("receiving", "applying"):
         ratios = (one / other for one, other in zip(found[mode], found["absent"], strict=True))
@@ -96,12 +121,15 @@ def _moves(region: Region, runs: int) -> Iterator[Figure]:
 
 
 def _promotion(region: Region, _runs: int) -> Iterator[Figure]:
+    ballast.fill(region.stage.cluster, _MEGABYTES)
+    region.sites.ready()
     writer = region.writer(region.far)
     region.hosts.inject(region.home.members[0], "city_lost")
     began = time.time()
     try:
         region.stage.playbooks.run(*region.promotion())
         seconds = commits_since(writer, began)[0]["ended_wall"] - began
+        region.hosts.sql(region.stage.primary_among(region.far.members), f"DROP TABLE {ballast.TABLE}")
     finally:
         region.hosts.heal()
     yield "promotion", Series("s", (seconds,)), 30.0

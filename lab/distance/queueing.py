@@ -47,11 +47,19 @@ def apply(config: Config, where: Addresses, paths: Mapping[tuple[Subnet, Subnet]
 
 
 def stop(config: Config) -> None:
-    for pid_file in engine.RUN_DIR.glob(f"{router.bridge_prefix(config)}-*.pid"):
-        pid = _running(pid_file)
-        if pid is not None:
-            os.kill(pid, signal.SIGTERM)
+    for pid in delay_lines(config):
+        os.kill(pid, signal.SIGTERM)
+    for pid_file in _pid_files(config):
         pid_file.unlink()
+
+
+def delay_lines(config: Config) -> list[int]:
+    """Return the PIDs of this lab's running delay lines."""
+    return [pid for pid in map(_running, _pid_files(config)) if pid is not None]
+
+
+def _pid_files(config: Config) -> list[Path]:
+    return list(engine.RUN_DIR.glob(f"{router.bridge_prefix(config)}-*.pid"))
 
 
 def _running(pid_file: Path) -> int | None:
