@@ -3,6 +3,7 @@
 A real standby has its own cores and disks. For the commit latency, it therefore gets a core of its own. It still shares
 the disk, so it is measured twice: while it applies, and while it only receives, without syncing. The primary does the
 same work in both cases, and ``commit_sending`` is that work: the CPU time of its dump threads for the standby.
+``spare_core`` is ``receiving`` with those threads on the standby's core, as if the primary had a core to spare.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ _MEGABYTES = 1000
 """The data size in the forced promotion. The drill ``standby_region`` has nearly none."""
 _MODES = {
     "absent": "STOP REPLICA",
-    "receiving": "STOP REPLICA SQL_THREAD; SET GLOBAL sync_relay_log = 10000",
+    **dict.fromkeys(("spare_core", "receiving"), "STOP REPLICA SQL_THREAD; SET GLOBAL sync_relay_log = 10000"),
     "applying": "SET GLOBAL sync_relay_log = 1; START REPLICA",
 }
 _RECEIVED = (
@@ -62,11 +63,20 @@ def _set_mode(region: Region, mode: str) -> None:
         region.hosts.sql(name, _MODES[mode])
 
 
-def _sending_seconds(region: Region, primary: str) -> float:
-    """Return the CPU time so far of the primary's dump threads for the standby."""
+def _senders(region: Region, primary: str) -> list[str]:
+    """Return the operating system's IDs of the primary's dump threads for the standby."""
     members = region.stage.cluster.access.members
     hosts = ", ".join(f"'{each.host}'" for each in members if each.name in region.far.members)
-    files = [f"/proc/{thread}/schedstat" for thread in region.hosts.sql(primary, _SENDERS.format(hosts)).split()]
+    return region.hosts.sql(primary, _SENDERS.format(hosts)).split()
+
+
+def _pin_senders(region: Region, primary: str, to: list[int]) -> None:
+    script = 'for thread; do taskset -pc "$0" "$thread"; done'
+    region.hosts.run(primary, "sh", "-ec", script, ",".join(map(str, to)), *_senders(region, primary))
+
+
+def _sending_seconds(region: Region, primary: str) -> float:
+    files = [f"/proc/{thread}/schedstat" for thread in _senders(region, primary)]
     return sum(int(line.split()[0]) for line in region.hosts.run(primary, "cat", *files).splitlines()) / 1e9
 
 
@@ -75,13 +85,17 @@ def _latency(region: Region, runs: int) -> Iterator[Figure]:
     far, primary = region.far, region.stage.servers.primary()
     with (
         _clients(region, 1) as clients,
-        cores.set_apart(region.hosts, (*far.members, far.manager_host, far.application_host)) as home_cores,
+        cores.set_apart(region.hosts, (*far.members, far.manager_host, far.application_host)) as (
+            far_cores,
+            home_cores,
+        ),
     ):
         clients.run_on(home_cores)
         before, commits = _sending_seconds(region, primary), clients.insert(_SECONDS).commits
         yield "commit_sending", Series("ms", ((_sending_seconds(region, primary) - before) * 1000 / commits,)), None
         for _number, mode in alternating(list(_MODES), _ROUNDS_PER_RUN * runs):
             region.stage.servers.catch_up()
+            _pin_senders(region, primary, far_cores if mode == "spare_core" else home_cores)
             try:
                 _set_mode(region, mode)
                 found[mode].append(statistics.median(clients.insert(_SECONDS).latencies) * 1000)
@@ -89,7 +103,7 @@ def _latency(region: Region, runs: int) -> Iterator[Figure]:
                 _set_mode(region, "applying")
     region.stage.servers.catch_up()
     yield "commit_without", Series("ms", tuple(found["absent"])), None
-    for mode in ("receiving", "applying"):
+    for mode in ("spare_core", "receiving", "applying"):
         ratios = (one / other for one, other in zip(found[mode], found["absent"], strict=True))
         yield f"commit_{mode}", Series("ratio", tuple(ratios)), 1.05
 
