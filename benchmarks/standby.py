@@ -83,9 +83,10 @@ def _sending_seconds(region: Region, primary: str) -> float:
 def _latency(region: Region, runs: int) -> Iterator[Figure]:
     found: dict[str, list[float]] = {mode: [] for mode in _MODES}
     far, primary = region.far, region.stage.servers.primary()
+    far_hosts = (*far.members, far.manager_host, far.application_host)
     with (
         _clients(region, 1) as clients,
-        cores.set_apart(region.hosts, (*far.members, far.manager_host, far.application_host)) as (
+        cores.set_apart(region.hosts, far_hosts) as (
             far_cores,
             home_cores,
         ),
