@@ -31,6 +31,18 @@ for name in -offsite -remove -read ''; do userdel -f {USER}$name; done
 for name in -offsite -remove -read ''; do groupdel {USER}$name; done
 rm -rf {REPOSITORY} {COPIES} {CONFIGURATION}/backup* /usr/lib/lossless-mysql-ha
 """
+_EMPTY_REPOSITORY = f"""
+for name in full removal verification offsite stream catalogue custody; do
+  systemctl stop "lossless-mysql-ha-$name*.timer"
+  systemctl stop "lossless-mysql-ha-$name*.service"
+done
+rm -rf {REPOSITORY}
+"""
+
+
+def empty_repository(hosts: Hosts, name: str) -> None:
+    """Stop the backup services of a host, and delete its repository."""
+    hosts.run(name, "sh", "-c", _EMPTY_REPOSITORY)
 
 
 @dataclass(frozen=True)

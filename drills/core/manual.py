@@ -31,6 +31,11 @@ def commands(heading: str) -> list[str]:
     return _COMMAND.findall(_SAMPLE.sub("", section(heading)))
 
 
+def sample(heading: str) -> str:
+    """Return the section's sample output."""
+    return "".join(_SAMPLE.findall(section(heading)))
+
+
 def fill_in(command: str, **values: str) -> list[str]:
     """Split a command into its words, with ``values`` for its placeholders."""
     return [_PLACEHOLDER.sub(lambda found: values[found[0].lower()], word) for word in shlex.split(command)]

@@ -2,20 +2,29 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import re
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
 
+from drills import large_client
 from drills.core.checks import Check
 from drills.runbook.incident import Incident
 from drills.standby.stage import eventually, expect
-from harness import keeper, manager
+from drills.withdrawal import incident as false_proof
+from harness import archive, keeper, manager
+from harness.backup_host import HOST as BACKUP_HOST
 from harness.manager import CONTROL_HOST
 
 Case = Callable[[Incident], Iterator[Check]]
 _BEYOND_WRITE_STALL = 15.0
 """Seconds after which the manager would have moved a primary that admits no clients."""
+_BACKUPS_POLLED = 120.0
+"""Seconds within which the manager has read the backup host's catalogue again."""
+_LARGE_TRANSACTION = f"""SET SESSION binlog_transaction_compression = OFF;
+    INSERT INTO {large_client.TABLE} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)
+    SELECT UUID(), i, REPEAT(RANDOM_BYTES(1024), 16) FROM n; COMMIT"""
 
 
 def primary_dead(it: Incident) -> Iterator[Check]:
@@ -40,6 +49,10 @@ def failover_refused(it: Incident) -> Iterator[Check]:
     it.follow("A failover was refused", 2, on=it.replicas[0])
     yield it.writes()
     it.faults.close()
+    yield from _acknowledge(it)
+
+
+def _acknowledge(it: Incident) -> Iterator[Check]:
     yield eventually("whole", partial(it.stage.not_whole, it.stage.servers.names))
     yield it.shows("A failover is not acknowledged")
     for recovery in re.findall(r"mysql-ha ack (\S+)", it.status()):
@@ -102,7 +115,7 @@ def semi_sync_off(it: Incident) -> Iterator[Check]:
     it.follow("Commits are at risk", 1)
     yield it.writes()
     yield it.is_ok()
-    yield expect("resolved", it.stage.servers.primary() == it.primary, "the primary has not moved")
+    yield it.primary_stays()
 
 
 def out_of_service(it: Incident) -> Iterator[Check]:
@@ -120,8 +133,41 @@ def manager_cut_off(it: Incident) -> Iterator[Check]:
 
 def manager_down(it: Incident) -> Iterator[Check]:
     it.hosts.run(CONTROL_HOST, "systemctl", "stop", manager.UNIT)
+    yield it.prints("The manager is down")
     it.follow("The manager is down", 1, 2)
     yield it.is_ok()
+
+
+def large_transaction(it: Incident) -> Iterator[Check]:
+    """Slow disks on the replicas make a few megabytes take as long as gigabytes otherwise would."""
+    it.hosts.sql(it.primary, large_client.CREATE)
+    with concurrent.futures.ThreadPoolExecutor() as pool, it.faults:
+        for name in it.replicas:
+            it.inject(name, "disk_slow")
+        committed = pool.submit(it.hosts.sql, it.primary, _LARGE_TRANSACTION)
+        yield it.shows("Commits wait for a large transaction")
+    committed.result()
+    yield it.writes()
+    yield it.primary_stays()
+    it.hosts.sql(it.primary, f"DROP TABLE {large_client.TABLE}")
+
+
+def proof_withdrawn(it: Incident) -> Iterator[Check]:
+    with false_proof.staged(it.stage.cluster) as stage:
+        false_proof.happen(stage, false_proof.CASES["host_dies"])
+        yield it.shows("A proof was withdrawn", within=false_proof.WITHIN)
+        for gtids in re.findall(r"mysql_ha_given_up=([\w:,-]+)", it.status())[:1]:
+            it.follow("A proof was withdrawn", 1, server=it.primary, gtids=gtids)
+        yield from _acknowledge(it)
+
+
+def no_full_backup(it: Incident) -> Iterator[Check]:
+    archive.empty_repository(it.hosts, BACKUP_HOST)
+    it.stage.playbooks.run("backup")
+    yield it.shows("Backups need attention", within=_BACKUPS_POLLED)
+    it.follow("Backups need attention", 1)
+    it.follow("Backups need attention", 2, on=BACKUP_HOST)
+    yield it.is_ok(within=_BACKUPS_POLLED)
 
 
 CASES: dict[str, Case] = {
@@ -129,5 +175,5 @@ CASES: dict[str, Case] = {
     **{each.__name__: each for each in (keeper_stopped, semi_sync_off, out_of_service, manager_cut_off, manager_down)},
     "partition": partial(_replace_primary, fault="replication_cut", heading="The primary is cut off from its replicas"),
     "disk_full": partial(_replace_primary, fault="disk_full", heading="The primary's disk is full"),
-    "schema_damaged": schema_damaged,
+    **{each.__name__: each for each in (schema_damaged, large_transaction, proof_withdrawn, no_full_backup)},
 }

@@ -14,6 +14,9 @@ from drills.standby.stage import LOAD, Stage, commits_since, eventually, expect
 from harness.manager import CONTROL_HOST, Manager
 from harness.writer import Writer
 
+_EXIT_WITH_FINDING = ("mysql-ha explain", "mysql-ha backups")
+"""Commands whose exit status describes the cluster."""
+
 
 class Incident:
     """A healthy cluster under load, with a ready manager. ``primary`` is the one that the incident begins with."""
@@ -35,7 +38,7 @@ class Incident:
     def status(self) -> str:
         return self.hosts.run(CONTROL_HOST, "mysql-ha", "status", check=False)
 
-    def shows(self, heading: str) -> Check:
+    def shows(self, heading: str, within: float = 30.0) -> Check:
         """Wait for the headline of the section's sample. The output is saved, so that the sample can be renewed."""
         expected = manual.headline(manual.section(heading))
 
@@ -45,7 +48,12 @@ class Incident:
             found = manual.headline(status)
             return [] if expected and found == expected else [f"{heading}: {found!r} instead of {expected!r}"]
 
-        return eventually("headline", differences, 30.0)
+        return eventually("headline", differences, within)
+
+    def prints(self, heading: str) -> Check:
+        """Compare the error of ``mysql-ha status`` with the section's whole sample."""
+        found = self.hosts.run(CONTROL_HOST, "sh", "-c", "mysql-ha status 2>&1", check=False)
+        return expect("headline", found.split() == manual.sample(heading).split(), found)
 
     def follow(self, heading: str, *numbers: int, on: str = CONTROL_HOST, **values: str) -> None:
         """Run these commands of the section, counted from 1. Playbooks run on this machine, all others on a host."""
@@ -55,13 +63,16 @@ class Incident:
             if command.startswith(manual.PLAYBOOK):
                 self.stage.playbooks.run(*words)
                 continue
-            # The exit status of explain says whether a failover is possible.
-            output = self.hosts.run(on, *words, check=words[:2] != ["mysql-ha", "explain"])
+            output = self.hosts.run(on, *words, check=not command.startswith(_EXIT_WITH_FINDING))
             with (self.stage.directory / "commands.txt").open("a") as transcript:
                 transcript.write(f"$ {' '.join(words)}\n{output}\n")
 
-    def is_ok(self) -> Check:
-        return eventually("resolved", lambda: [] if (status := self.status()).startswith("OK") else [status], 30.0)
+    def is_ok(self, within: float = 30.0) -> Check:
+        return eventually("resolved", lambda: [] if (status := self.status()).startswith("OK") else [status], within)
+
+    def primary_stays(self) -> Check:
+        primary = self.stage.servers.primary()
+        return expect("stays", primary == self.primary, f"it was {self.primary}, and is {primary}")
 
     def writes(self) -> Check:
         began = time.time()

@@ -26,6 +26,7 @@ TITLES = {
     "headline": "The status has the headline of the runbook's sample",
     "writes": "Writes work after the runbook's commands",
     "resolved": "The runbook's commands have ended the finding",
+    "stays": "The primary is not moved",
     "whole": "Every server replicates and acknowledges",
     "rows": "Every acknowledged row is on the primary",
     "round": "The round ran to completion",

@@ -15,7 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import in
 
 from drills.week.record import Record
 from harness import configuration
-from harness.archive import CONFIGURATION, FULL_UNIT, REPOSITORY, Archive
+from harness.archive import CONFIGURATION, FULL_UNIT, Archive, empty_repository
 from harness.backup_host import HOST
 from harness.hosts import Hosts
 from harness.playbooks import Playbooks
@@ -34,13 +34,6 @@ BACKUP_VARIABLES = {
     "backup_keep_fulls": 1,
     "backup_verification_on_calendar": "2099-01-01 00:00:00",
 }
-_EMPTY_REPOSITORY = f"""
-for name in full removal verification offsite stream catalogue custody; do
-  systemctl stop "lossless-mysql-ha-$name*.timer"
-  systemctl stop "lossless-mysql-ha-$name*.service"
-done
-rm -rf {REPOSITORY}
-"""
 _END_BACKUPS = f"""
 systemctl disable --now {FULL_UNIT}.timer lossless-mysql-ha-removal.timer
 systemctl stop {FULL_UNIT}.service
@@ -67,7 +60,7 @@ journalctl --quiet --rotate --vacuum-size=128M
 @contextmanager
 def short_backup_schedules(hosts: Hosts, playbooks: Playbooks) -> Iterator[Archive]:
     """Deploy backups and take the first. The repository is emptied: a verified old backup would never expire."""
-    hosts.run(HOST, "sh", "-c", _EMPTY_REPOSITORY)
+    empty_repository(hosts, HOST)
     try:
         playbooks.run("backup", **BACKUP_VARIABLES)
         archive = Archive(hosts, HOST)
