@@ -11,8 +11,10 @@ import pytest
 import scratch
 from containers import WITHOUT_SYNC
 
+from tests import released_data
+
 ROOT = Path(__file__).resolve().parents[3]
-STORED = Path(os.environ.get("RELEASED_DATA", ROOT.parent / "shared/released")) / "stored-1e4ae68"
+STORED = released_data.stored_by("1e4ae68")
 
 pytestmark = pytest.mark.long
 

@@ -18,12 +18,14 @@ import pytest
 import scratch
 from containers import WITHOUT_SYNC
 
+from tests import released_data
+
 ROOT = Path(__file__).resolve().parents[3]
-STORED = Path(os.environ.get("RELEASED_DATA", ROOT.parent / "shared/released")) / "stored-1e4ae68"
+STORED = released_data.stored_by("1e4ae68")
 MODULES = "ansible_collections.lossless.mysql_ha.plugins.modules"
 REPOSITORY = {"directory": "/srv/lossless-mysql-ha-backup", "key_file": "/srv/key"}
 
-pytestmark = pytest.mark.skipif(not STORED.is_dir(), reason=f"{STORED} does not exist; set RELEASED_DATA")
+pytestmark = released_data.required
 
 
 @pytest.fixture(scope="module")

@@ -12,25 +12,29 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Rejoin
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.withdrawal_queries import read_withdrawals
+
+from tests import released_data
 
 RELEASES = sorted((Path(__file__).parents[2] / "unit/released").glob("*.tgz"))
 MEMBERS = {"8e4a526": ["db1", "db2", "db3"], "1e4ae68": ["db1", "db2", "db3", "db4", "db5"]}
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.stem)
-def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: Any) -> None:
-    cluster = fresh(1)
+def load(cluster: Any, dump: bytes) -> tuple[Any, Session]:
     (server,) = cluster.servers
     server.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")
+    client = ("docker", "exec", "-i", server.container, "mysql", "--protocol=tcp", "--user=root")
+    subprocess.run(client, input=dump, check=True)
+    return server, Session.connect(server.name, server.address, 33062, cluster.login, within=5)
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.stem)
+def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: Any) -> None:
     with tarfile.open(release) as opened:
-        dump = opened.extractfile("lossless_ha.sql")
-        assert dump is not None
-        client = ("docker", "exec", "-i", server.container, "mysql", "--protocol=tcp", "--user=root")
-        subprocess.run(client, input=dump.read(), check=True)
+        server, session = load(fresh(1), opened.extractfile("lossless_ha.sql").read())
     before = {table: server.value(f"COUNT(*) FROM lossless_ha.{table}") for table in schema.TABLES}
     assert all(before.values())
 
-    session = Session.connect(server.name, server.address, 33062, cluster.login, within=5)
     schema.create(session, within=5)
     found = schema.term_from_row(session.one(schema.SELECT_TERM, within=5))
     assert found.revision == before["term"] and [member.name for member in found.members] == MEMBERS[release.stem]
@@ -43,4 +47,17 @@ def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: 
     after = {table: server.value(f"COUNT(*) FROM lossless_ha.{table}") for table in schema.TABLES}
     assert after == {table: count + 1 for table, count in before.items()}
     assert schema.term_from_row(session.one(schema.SELECT_TERM, within=5)).members == found.members
+    session.close()
+
+
+@released_data.required
+@pytest.mark.parametrize(("release", "sidecars", "withdrawn"), [("2834d3e7", 3, []), ("02e7e171", 0, ["db3"])])
+def test_sidecars_and_withdrawn_proofs_outlast_a_new_record(release, sidecars, withdrawn, fresh):
+    _server, session = load(fresh(1), (released_data.stored_by(release) / "lossless_ha.sql").read_bytes())
+    schema.create(session, within=5)
+    found = schema.term_from_row(session.one(schema.SELECT_TERM, within=5))
+    assert found.acknowledgers and sum(bool(member.sidecar_port) for member in found.members) == sidecars
+    schema.write_term(session, schema.revised(found, reason="the next release"), within=5)
+    assert schema.term_from_row(session.one(schema.SELECT_TERM, within=5)).members == found.members
+    assert [each.member for each in read_withdrawals(session, within=5)] == withdrawn
     session.close()

@@ -23,11 +23,16 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.repo
     page,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import checkpoint
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import config as keeper
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config as manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config as rejoin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import record
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import receiver_checkpoint
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.witness import orders, tail
+
+from tests import released_data
 
 RELEASES = sorted(Path(__file__).parent.glob("*.tgz"))
 CONFIGURED = "etc/lossless-mysql-ha"
@@ -41,11 +46,15 @@ with_database_host = pytest.mark.parametrize(
 @pytest.fixture(params=RELEASES, ids=lambda path: path.stem)
 def hosts(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     """Unpack the archive of one release: a directory for each host."""
-    with tarfile.open(request.param) as opened:
+    return unpack(request.param, tmp_path)
+
+
+def unpack(packed: Path, into: Path) -> Path:
+    with tarfile.open(packed) as opened:
         if hasattr(tarfile, "data_filter"):  # not in the first releases of Python 3.11
             opened.extraction_filter = tarfile.data_filter
-        opened.extractall(tmp_path)
-    return tmp_path
+        opened.extractall(into)
+    return into
 
 
 def lines(path: Path) -> list[dict[str, Any]]:
@@ -61,8 +70,11 @@ def test_configuration_files_load(hosts: Path) -> None:
 
 
 def test_manager_history_survives_restarts(hosts: Path) -> None:
+    check_history(hosts / "control1/var/lib/lossless-mysql-ha-manager/state")
+
+
+def check_history(directory: Path) -> None:
     """The history file is rewritten at each start, which must lose nothing."""
-    directory = hosts / "control1/var/lib/lossless-mysql-ha-manager/state"
     stored = [each["values"] for each in lines(directory / "history.jsonl") if each["what"] in ("recovery", "change")]
     for _start in range(2):
         history = History(str(directory))
@@ -77,7 +89,11 @@ def test_manager_history_survives_restarts(hosts: Path) -> None:
 
 
 def test_failover_journals_are_readable_finished_and_interrupted(hosts: Path) -> None:
-    place = journal.cluster_directory(str(hosts / "control1" / STATE / "journal"), "lab")
+    check_journals(hosts / "control1" / STATE / "journal")
+
+
+def check_journals(directory: Path) -> None:
+    place = journal.cluster_directory(str(directory), "lab")
     names = journal.list_journals(place)
     assert names
     for name in names:
@@ -110,3 +126,38 @@ def test_consistency_report_renders(hosts: Path) -> None:
     assert files.last_passed(place) == report["started_at"]
     assert formatting.passed(report) and formatting.headline(report) in page.render(report)
     assert all(f'table="{entry["table"]}"' in metrics.render(report, "whole", None) for entry in report["tables"])
+
+
+@pytest.fixture
+def records(tmp_path: Path) -> Path:
+    return unpack(released_data.stored_by("02e7e171") / "records.tgz", tmp_path)
+
+
+@released_data.required
+def test_history_journals_and_archive_of_a_withdrawn_proof_are_readable(records: Path) -> None:
+    check_history(records)
+    check_journals(records / "journal")
+    (directory,) = records.glob("old-primary/archive/lab-*")
+    manifest = archive.load(str(directory))
+    assert manifest["found"].endswith(":1032-1120")
+    assert list(archive.objects(str(directory), manifest)) == lines(directory / "rows.jsonl")
+
+
+@released_data.required
+@pytest.mark.parametrize("host", ["old-primary", "replica"])
+def test_receiver_checkpoint_keeps_every_field(records: Path, host: str) -> None:
+    directory = records / host / "received"
+    (stored,) = lines(directory / checkpoint.NAME)
+    found = json.loads(receiver_checkpoint.serialize(checkpoint.load(str(directory))))
+    assert {name: found[name] for name in stored} == stored
+
+
+@released_data.required
+def test_witness_keeps_its_identity_and_its_transactions(tmp_path: Path) -> None:
+    directory = unpack(released_data.stored_by("2834d3e7") / "witness.tgz", tmp_path) / "lossless-mysql-ha-witness"
+    stored = (directory / "witness.000002").read_bytes()
+    state, files = orders.load(str(directory)), tail.Tail(str(directory), server_id=1)
+    files.close()
+    assert state.server_uuid == "7004bd27-e0ea-40e2-80a2-98dda3c698f9" and state.acknowledge
+    assert (files.view.received - files.view.purged).of([state.source.uuid])
+    assert not stored[files.view.size :].strip(b"\0"), "only padding follows what was read"
