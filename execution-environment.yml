@@ -18,9 +18,9 @@ dependencies:
   system: [openssh-clients, sshpass]
   galaxy:
     collections:
-      - name: build/ee/lossless-mysql_ha-0.2.0.tar.gz
+      - name: build/ee/lossless-mysql_ha-0.3.0.tar.gz
         type: file
 # Where the installation looks for it.
 additional_build_files:
-  - src: build/ee/lossless-mysql_ha-0.2.0.tar.gz
+  - src: build/ee/lossless-mysql_ha-0.3.0.tar.gz
     dest: build/ee

@@ -1,7 +1,7 @@
 ---
 namespace: lossless
 name: mysql_ha
-version: 0.2.0
+version: 0.3.0
 readme: README.md
 authors:
   - lossless.mysql_ha maintainers

@@ -8,7 +8,7 @@ from pathlib import Path
 from harness.errors import HarnessError
 from lab.config import CHECKOUT
 
-PREVIOUS = "2834d3e7"
+PREVIOUS, PREVIOUS_VERSION = "02e7e171", "0.2.0"
 
 
 def export(commit: str, collections: Path) -> Path:

@@ -21,8 +21,9 @@ from lab import config, engine, hosts, startup
 NAME = "update_collection"
 MUTANTS = {"keepers_not_restarted": {"__vip_outdated": False}}
 """Variables that override those of the roles."""
-_WARNING = f"(0.1.0) are not of version {VERSION}"
-_OLD_KEEPERS = service_mutant.Mutant(NAME, "reported", keeper.UNIT, "version.py", VERSION, "0.1.0")
+_OLD = released.PREVIOUS_VERSION
+_WARNING = f"({_OLD}) are not of version {VERSION}"
+_OLD_KEEPERS = service_mutant.Mutant(NAME, "reported", keeper.UNIT, "version.py", VERSION, _OLD)
 _CLIENTS, _RATE, _LONGEST_PAUSE = 8, 50, 5.0
 
 
@@ -58,7 +59,7 @@ def under_load(stage: Stage) -> None:
     stage.expect("updated", f"{primary} is still the primary", lambda: stage.roles()[0] == primary)
     archive.catch_up(servers)
     after = status()
-    stage.expect("updated", "on every member", lambda: not any(f"{name} (0.1.0)" in after for name in stage.names))
+    stage.expect("updated", "on every member", lambda: not any(f"{name} ({_OLD})" in after for name in stage.names))
     # site leaves the backup host at the previous release.
     only_backup_host = f"services on {stage.cluster.hosts.lab.where.host(HOST)} {_WARNING}"
     stage.expect_warning(only_backup_host)
@@ -66,7 +67,7 @@ def under_load(stage: Stage) -> None:
     # While the manager has a warning, it surveys every 30 s. Without one, the next survey can be five minutes away.
     with service_mutant.installed(stage.cluster, _OLD_KEEPERS):
         for name in stage.names:
-            stage.expect_warning(f"{name} (0.1.0)")
+            stage.expect_warning(f"{name} ({_OLD})")
     stage.playbooks.run("backup")
     stage.expect("updated", "by the playbook status", lambda: _WARNING not in status())
     stage.expect("updated", "by the manager", lambda: _WARNING not in json.dumps(stage.manager.status()), WITHIN)

@@ -74,7 +74,7 @@ def test_status_of_all_clusters() -> None:
     assert terminal.status(status({**found, **many(6)}), PEN) == (
         """\
 CRITICAL: 1 of 11 clusters needs an operator
-manager 0.2.0 on ha1, up 9 d, 33 members, polls every 0.5 s, 4 ms late
+manager 0.3.0 on ha1, up 9 d, 33 members, polls every 0.5 s, 4 ms late
 
 x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover on hold  term 4  n 2  k 1
   x db1    primary     timed out            one/a  no answer within 0.5 s
@@ -120,7 +120,7 @@ def test_status_of_healthy_cluster() -> None:
     assert terminal.status(status({"ledger": STATES["healthy"]}), PEN) == (
         """\
 OK: healthy
-manager 0.2.0 on ha1, up 9 d, 3 members, polls every 0.5 s, 4 ms late
+manager 0.3.0 on ha1, up 9 d, 3 members, polls every 0.5 s, 4 ms late
 
 . ledger  OK: healthy for 3 d  term 4  n 2  k 1
     db1    primary      writable             one/a

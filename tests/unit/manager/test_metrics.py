@@ -142,7 +142,7 @@ def test_metrics_of_one_cluster() -> None:
     assert of(found, "mysql_ha_tick_late_seconds") == 0.004
     assert of(found, "mysql_ha_process_cpu_seconds_total") == 1234.5
     assert of(found, "mysql_ha_manager_up") == 1
-    assert of(found, "mysql_ha_manager_info", version="0.2.0", host="ha1") == 1
+    assert of(found, "mysql_ha_manager_info", version="0.3.0", host="ha1") == 1
 
 
 def test_exactly_one_verdict_and_one_action_are_set() -> None:

@@ -271,7 +271,7 @@ STATES: Mapping[str, Fields] = {
 def status(clusters: Mapping[str, Any], **changes: Any) -> Fields:
     return {
         "manager": {
-            "version": "0.2.0",
+            "version": "0.3.0",
             "host": "ha1",
             "pid": 4711,
             "started_at": NOW - 9 * 86400,
