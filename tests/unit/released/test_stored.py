@@ -99,7 +99,8 @@ def check_journals(directory: Path) -> None:
     for name in names:
         assert journal.read_run(place, name) is None, "it has ended"
         path = Path(place, name)
-        *begun, _end = path.read_text().splitlines(keepends=True)
+        # A withdrawn proof adds a second end.
+        begun = [line for line in path.read_text().splitlines(keepends=True) if json.loads(line)["what"] != journal.END]
         path.write_text("".join(begun))
         run = journal.read_run(place, name)
         assert run is not None and len(run.records) == len(begun)
