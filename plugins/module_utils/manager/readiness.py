@@ -63,8 +63,7 @@ class WriteState:
     ``writes``: one of WRITES. ``since`` (epoch): when writes became available or unavailable. ``beat``: the last
     heartbeat seen while they were unavailable. ``large``: the transaction that blocks all commits while the semi-sync
     replicas receive it. ``loose``: the reachable members that are not connected to the primary, and since when.
-    ``queued``, ``committed_at``: while the heartbeat is stalled, the last GTIDs that the semi-sync replicas received,
-    and when those last changed.
+    ``executed``, ``committed_at``: while the heartbeat is stalled, the primary's GTID set, and when it last changed.
     """
 
     writes: str = UNKNOWN
@@ -73,7 +72,7 @@ class WriteState:
     queueing: frozenset[str] = frozenset()
     large: str = ""
     loose: Mapping[str, float] = dataclasses.field(default_factory=dict)
-    queued: frozenset[str] = frozenset()
+    executed: str = ""
     committed_at: float = 0.0
 
     @property
@@ -96,17 +95,17 @@ def update_write_state(
         writes = WAITING  # possibly writable, but no commit has shown it yet
     if writes == UNKNOWN and before.writes in UNAVAILABLE:
         writes = before.writes  # a missing response is no evidence of a commit
-    queued, committed_at = frozenset[str](), 0.0
+    executed, committed_at = "", 0.0
     if writes == WAITING:
-        queued, committed_at = _committed(before, watched, timing, mark, now)
+        executed, committed_at = _committed(before, watched, timing, mark, now)
         writes = OPEN if now - committed_at < COMMITS_WITHIN else WAITING
-    if writes == before.writes == OPEN and queued == before.queued:
+    if writes == before.writes == OPEN and executed == before.executed:
         return before if loose is before.loose else dataclasses.replace(before, loose=loose)
     queueing, large = _large_transaction(before, watched, timing) if writes == WAITING else (frozenset[str](), "")
     good = (OPEN, UNSAFE)
     same = writes == before.writes or (writes not in good and before.writes not in good and before.since > 0)
     since = before.since if same else now if writes in good or not before.since else now - _heartbeat_stall(watched)
-    return WriteState(writes, since, beat, queueing, large, loose, queued, committed_at)
+    return WriteState(writes, since, beat, queueing, large, loose, executed, committed_at)
 
 
 def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optional[MemberState]) -> str:
@@ -133,22 +132,21 @@ def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optiona
 
 def _committed(
     before: WriteState, watched: ClusterState, timing: Timing, mark: Optional[MemberState], now: float
-) -> tuple[frozenset[str], float]:
-    """Return the last GTIDs queued by at least k receiving semi-sync replicas, and when those last changed.
+) -> tuple[str, float]:
+    """Return the GTID set of a primary that has k receiving semi-sync replicas, and when that set last changed.
 
-    A stopped keeper writes no heartbeat, but applications can still commit.
+    A stopped keeper writes no heartbeat, but applications can still commit. What a replica receives is no evidence of
+    that, because it may be catching up.
     """
     k = watched.term.k if watched.term else 0
-    receiving = [
-        m.answer.last_queued
+    receiving = sum(
+        isinstance(m.answer, Sample) and m.answer.receiver == ON and silence_seconds(m) < timing.silence
         for m in reachable_semi_sync_replicas(watched).values()
-        if isinstance(m.answer, Sample) and m.answer.receiver == ON and silence_seconds(m) < timing.silence
-    ]
+    )
     sample = mark.answer if mark is not None else None
-    if not isinstance(sample, Sample) or not k or len(receiving) < k or (sample.clients or 0) < k:
-        return frozenset(), 0.0
-    queued = frozenset(receiving)
-    return queued, now if before.queued and queued - before.queued else before.committed_at
+    if not isinstance(sample, Sample) or not k or receiving < k or (sample.clients or 0) < k:
+        return "", 0.0
+    return sample.executed, now if before.executed and sample.executed != before.executed else before.committed_at
 
 
 def _heartbeat_stall(watched: ClusterState) -> float:

@@ -150,12 +150,24 @@ def test_application_commits_prove_availability_without_keeper(cluster: TrackedC
             "last_queued": f"{uuid_of(1)}:{number}",
             "relay_bytes": number,
         }
+        cluster.changes["db1"] = {"executed": f"{uuid_of(1)}:1-{number + 1}"}
         cluster.tick()
         cluster.advance(0.5)
     assert cluster.verdict.verdict == "degraded" and cluster.outlook.writes == "open"
     # Once no commits arrive either, there is no evidence that one would complete.
     cluster.watch(12)
     assert cluster.outlook.writes == "waiting"
+
+
+def test_old_transactions_that_a_lagging_replica_receives_are_not_commits(cluster: TrackedCluster) -> None:
+    cluster.disk = False
+    cluster.changes["db1"] = {"executed": f"{uuid_of(1)}:1-99"}
+    for number in range(24):
+        cluster.changes["db2"] = {"queueing": f"{uuid_of(1)}:100", "relay_bytes": number}
+        cluster.changes["db3"] = {"last_queued": f"{uuid_of(1)}:{number}", "relay_bytes": number}
+        cluster.tick()
+        cluster.advance(0.5)
+    assert (cluster.outlook.writes, cluster.outlook.large) == ("waiting", f"{uuid_of(1)}:100")
 
 
 def test_transactions_queued_without_enough_semi_sync_replicas_are_not_commits() -> None:
