@@ -27,8 +27,8 @@ def set_apart(hosts: Hosts, names: Collection[str]) -> Iterator[tuple[list[int],
         for container in map(hosts.container, hosts.names):
             for (pid,) in container.top(ps_args="-o pid")["Processes"]:
                 _pin(int(pid), theirs if container.id in apart else others)
-        for pid in queueing.delay_lines(hosts.lab.config):
-            _pin(pid, theirs)
+        for delay_line in queueing.delay_lines(hosts.lab.config):
+            _pin(delay_line, theirs)
 
     try:
         assign([last], rest)
