@@ -12,9 +12,15 @@ from . import events, stream_protocol
 from .events import HEADER_LENGTH, FormatDescription, Kind
 from .files import Content, contents_of
 
+_WITHOUT_GTID = "Cannot replicate anonymous transaction"
+"""Only this text tells it from the other causes of error 1236. MySQL has no translation of it."""
+
 
 def read_events(connection: socket.socket, name: str) -> Iterator[tuple[int, Content]]:
     """Yield the time and content of each event, including those in compressed transactions.
+
+    A file that was written without GTIDs, as before the server's adoption, ends at its first transaction: the server
+    sends no more of it.
 
     :param connection: has logged in and run ``stream_protocol.prepare``.
     :raises HaError: ``binlog_not_sent``; see ``contents_of``.
@@ -39,9 +45,12 @@ def read_events(connection: socket.socket, name: str) -> Iterator[tuple[int, Con
                         yield header.timestamp, each
                 else:
                     yield header.timestamp, Content(header.kind, body, form)
-        if packet[0] == stream_protocol.ERROR:
-            raise ConnectionError(stream_protocol.failure(packet)[1])
+        if packet[0] == stream_protocol.ERROR and _WITHOUT_GTID not in (why := stream_protocol.failure(packet)[1]):
+            raise ConnectionError(why)
     except OSError as error:
         raise HaError(
-            "binlog_not_sent", f"cannot read {name} from the server: {error}", next_step="See the server's error log."
+            "binlog_not_sent",
+            f"cannot read {name} from the server: {error}",
+            next_step="See the server's error log. If the file is lost or damaged, and older than the damage to the"
+            " schema, run PURGE BINARY LOGS TO with the next file's name. Then run this again.",
         ) from error

@@ -116,6 +116,30 @@ def test_dropped_or_emptied(scene, statement):
     scene.repair()
 
 
+@pytest.mark.parametrize("logged", [1, 0])
+def test_binlog_from_before_gtids_were_enabled(scene, logged):
+    scene.advance()
+    replicas = scene.cluster.servers[1:]
+    for replica in replicas:
+        replica.sql("STOP REPLICA")
+    eventually(lambda: scene.primary.status("Rpl_semi_sync_source_clients") == "0")
+    scene.primary.sql(
+        "SET GLOBAL rpl_semi_sync_source_enabled = OFF",
+        "SET GLOBAL gtid_mode = ON_PERMISSIVE",
+        "SET gtid_next = ANONYMOUS",
+        "DROP TABLE IF EXISTS app.absent",
+        "SET gtid_next = AUTOMATIC",
+        "SET GLOBAL gtid_mode = ON",
+        "SET GLOBAL rpl_semi_sync_source_enabled = ON",
+    )
+    for replica in replicas:
+        replica.sql("START REPLICA")
+    eventually(lambda: scene.primary.status("Rpl_semi_sync_source_clients") == "2")
+    scene.primary.sql(f"SET sql_log_bin = {logged}", "DROP DATABASE lossless_ha", "SET sql_log_bin = 1")
+    scene.catch_up()
+    scene.repair()
+
+
 def test_plausible_record_from_a_dump_of_the_same_primary(scene):
     scene.dump("--databases lossless_ha")
     scene.advance()
