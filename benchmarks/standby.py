@@ -86,10 +86,7 @@ def _latency(region: Region, runs: int) -> Iterator[Figure]:
     far_hosts = (*far.members, far.manager_host, far.application_host)
     with (
         _clients(region, 1) as clients,
-        cores.set_apart(region.hosts, far_hosts) as (
-            far_cores,
-            home_cores,
-        ),
+        cores.set_apart(region.hosts, far_hosts) as (far_cores, home_cores),
     ):
         clients.run_on(home_cores)
         before, commits = _sending_seconds(region, primary), clients.insert(_SECONDS).commits
