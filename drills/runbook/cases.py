@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import re
 import time
 from collections.abc import Callable, Iterator
@@ -141,7 +142,7 @@ def manager_down(it: Incident) -> Iterator[Check]:
 def large_transaction(it: Incident) -> Iterator[Check]:
     """Slow disks on the replicas make a few megabytes take as long as gigabytes otherwise would."""
     it.hosts.sql(it.primary, large_client.CREATE)
-    with concurrent.futures.ThreadPoolExecutor() as pool, it.faults:
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.closing(it.faults):
         for name in it.replicas:
             it.inject(name, "disk_slow")
         committed = pool.submit(it.hosts.sql, it.primary, _LARGE_TRANSACTION)
