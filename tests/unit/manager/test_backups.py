@@ -364,6 +364,12 @@ def test_terminal_draws_same_timeline() -> None:
     assert short.startswith(". a  PITR covers the last 5 days\n") and "no backup host is configured" in short
 
 
+@pytest.mark.parametrize(("days", "said"), [(1, "24 h"), (0.25, "6 h"), (1 / 1440, "60 s"), (1.5, "1.5 days")])
+def test_a_short_window_is_not_a_fraction_of_a_day(days: float, said: str) -> None:
+    drawn = terminal.backups({"a": cluster(backups=backups(days))}, NOW, terminal.Styler(), in_full=False)
+    assert drawn.startswith(f". a  PITR covers the last {said}\n")
+
+
 def test_backups_command_queries_manager(tmp_path: Path) -> None:
     lacks = backups(15, trouble="backup1:8307 is unreachable", known_at=NOW - 4000)
     session = Session(tmp_path, FakeApi({"ledger": cluster(backups=lacks), "orders": cluster(backups=backups(5))}))

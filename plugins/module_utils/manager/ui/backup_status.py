@@ -122,7 +122,8 @@ def _capitalize(value: Any) -> str:
 
 
 def _headline(data: Fields, window: Fields, state: str) -> str:
-    days = f"{real(window.get('days')) or 0:g} days"
+    length = real(window.get("days")) or 0
+    days = f"{length:g} days" if length > 1 else format_duration(length * 86400, coarse=True)
     if state == KEPT:
         return f"PITR covers the last {days}"
     if state == YOUNG:
