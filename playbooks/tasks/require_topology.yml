@@ -13,6 +13,8 @@
       {{ 'This playbook is for semi-sync, but the inventory describes an InnoDB Cluster (mysql_ha_innodb_cluster is true).'
          if required_topology == 'semi_sync'
          else 'This playbook is for an InnoDB Cluster, but the inventory describes semi-sync (mysql_ha_innodb_cluster is false).' }}
-      {{ required_instead }} Nothing was changed.
+      {{ required_instead }}
+      {{ 'If the cluster was deployed with -e mysql_ha_innodb_cluster=true, add that here too.' if required_unless_set is defined else '' }}
+      Nothing was changed.
     quiet: true
   run_once: true
