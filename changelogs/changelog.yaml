@@ -205,6 +205,8 @@ releases:
           not need.
         - After an unproven promotion, ``rejoin_city`` and ``rejoin`` also report the lost rows that a witness or sidecar
           has.
+        - "``mysql_ha_backup_key`` alone turns on backup encryption. ``backup_key_file`` then defaults to
+          ``/etc/lossless-mysql-ha/backup.key``."
         - An idle keeper needs less CPU. It notices a crash or shutdown of the primary at once, and a manual ``read_only``
           within 0.1 s instead of one ``vip_tick``.
         - Backup keys, password files and token files may begin with a byte order mark.

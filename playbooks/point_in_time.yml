@@ -64,7 +64,7 @@
         since: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_since') or omit }}"
         timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         thorough: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_thorough') }}"
-        key_file: "{{ backup_key_file | default('', true) or omit }}"
+        key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') or omit }}"
       register: restore_searched
       when: restore_asks and restore_wanted == 'present'
 
@@ -110,7 +110,7 @@
         timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         backup: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_backup') or omit }}"
         replay: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_replay') }}"
-        key_file: "{{ backup_key_file | default('', true) or omit }}"
+        key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') or omit }}"
       check_mode: true
       changed_when: false
       register: restore_foretold

@@ -110,7 +110,7 @@
         timeline: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_timeline') }}"
         replay: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_replay') }}"
         tables: "{{ [recover_table] | select | list }}"
-        key_file: "{{ backup_key_file | default('', true) or omit }}"
+        key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') or omit }}"
       when: recover_has_target and not backup_recall_pending | default(false)
 
     - name: Read the restored definitions
@@ -123,7 +123,7 @@
         schema: "{{ recover_schema or omit }}"
         copy: "{{ recover_into }}"
         repository: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}"
-        key_file: "{{ backup_key_file | default('', true) or omit }}"
+        key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') or omit }}"
       register: recover_described
       check_mode: false
 

@@ -9,7 +9,7 @@
     directory: >-
       {{ hostvars[force_archive].backup_directory | default('', true)
          or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory', host=force_archive) }}
-    key_file: "{{ hostvars[force_archive].backup_key_file | default(omit, true) }}"
+    key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file', host=force_archive) or omit }}"
   delegate_to: "{{ force_archive }}"
   become: true
   become_user: lossless-mysql-backup

@@ -16,7 +16,7 @@
       {{ restore_into ~ '.repository' if restore_is_migration
          else backup_restore_from_directory | default('', true) or backup_directory | default('', true)
          or lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}
-    restore_key_file: "{{ backup_key_file | default('', true) }}"
+    restore_key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') }}"
 
 - name: Plan the restore
   when: backup_restore_prepared | default(true)

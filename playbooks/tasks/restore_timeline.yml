@@ -19,7 +19,7 @@
         state: branched
         checkpoint: "{{ restore_checkpoint }}"
         directory: "{{ restore_own_repository }}"
-        key_file: "{{ backup_key_file | default('', true) }}"
+        key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') }}"
       module_defaults:
         lossless.mysql_ha.mysql_restore_cluster: "{{ restore_module_defaults }}"
       become: true

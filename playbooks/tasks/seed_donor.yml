@@ -11,7 +11,7 @@
     certificate: "{{ donor_place }}/tls/cert.pem"
     certificate_key: "{{ donor_place }}/tls/key.pem"
     ca: "{{ donor_place }}/tls/ca.pem"
-    key_file: "{{ hostvars[donor_host].backup_key_file | default('', true) or omit }}"
+    key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file', host=donor_host) or omit }}"
   delegate_to: "{{ donor_host }}"
   become: true
   become_user: lossless-mysql-backup

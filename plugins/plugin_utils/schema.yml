@@ -453,7 +453,7 @@ variables:
     mysql_ha_backup_key:
       type: exact
       secret: true
-      description: "[Encryption key](backup-encryption.md) to install as `backup_key_file`: 32 bytes in base64."
+      description: "Turns on [backup encryption](backup-encryption.md): 32 bytes in base64."
     mysql_ha_backup_old_keys:
       type: exact_list
       default: []

@@ -53,6 +53,7 @@ class Variable:
 
 _NO_DEFAULT = object()
 WRITE_PORT = 3307
+BACKUP_KEY_FILE = "/etc/lossless-mysql-ha/backup.key"
 
 
 def _default_write_port(read: Read) -> int:
@@ -75,7 +76,13 @@ def _default_address_bound(read: Read) -> int:
     return round(1000 * (detection.derive(value_of("mysql_ha_failure_timeout", read)).lease + 2))
 
 
+def _default_key_file(read: Read) -> str:
+    """Return the path under which a key from the vault is installed. Without a key, backups are not encrypted."""
+    return BACKUP_KEY_FILE if value_of("mysql_ha_backup_key", read) else ""
+
+
 _COMPUTED_DEFAULTS = {
+    "backup_key_file": _default_key_file,
     "mysql_ha_acknowledges": _default_acknowledges,
     "mysql_ha_address_bound_ms": _default_address_bound,
     "mysql_ha_write_port": _default_write_port,
@@ -107,7 +114,8 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
     variable = VARIABLES.get(name) or _WITH_UNITS.get(name) or _role_variable(name)
     for source in (name, *variable.instead):
         found = read(source)
-        if found is None and name not in VARIABLES:
+        # A role variable is undefined outside its role, and only a computed default is known there.
+        if found is None and name not in VARIABLES and name not in _COMPUTED_DEFAULTS:
             break
         if values.not_set(found):
             continue
@@ -207,7 +215,8 @@ def role_variables(role: str) -> Mapping[str, Variable]:
         else:
             kind = ROLE_KINDS.get(name) or _parser_for_option(option)
         secret = bool(option.get("no_log")) or "dict" in (option["type"], option.get("elements"))
-        found[name] = Variable(kind, _EMPTY.get(option["type"], _NO_DEFAULT), secret=secret)
+        if_empty = _COMPUTED_DEFAULTS.get(name) or _EMPTY.get(option["type"], _NO_DEFAULT)
+        found[name] = Variable(kind, if_empty, secret=secret)
     return found
 
 

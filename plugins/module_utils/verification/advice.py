@@ -26,7 +26,7 @@ _BY_CODE: Mapping[str, str] = {
     "disk_space_short": f"Free disk space. {_MOVE}",
     "restore_place_unusable": UNUSABLE_DIRECTORY,
     "restore_place_taken": f"Move those files away. {_MOVE}",
-    "stored_key_missing": "Set backup_key_file in the inventory, and run the playbook lossless.mysql_ha.backup.",
+    "stored_key_missing": "Set mysql_ha_backup_key in the vault, and run the playbook lossless.mysql_ha.backup.",
 }
 """The service reads its configuration file, so a variable given to the playbook with -e would have no effect."""
 

@@ -76,8 +76,10 @@ argument_specs:
       backup_key_file:
         description:
           - The encryption key file (32 bytes as base64, mode 0600, owned by C(lossless-mysql-backup)). Keep a copy
-            apart from the backups. Empty for no encryption. Required if the servers use C(binlog_encryption), because
-            the binlog arrives decrypted.
+            apart from the backups. A key is required if the servers use C(binlog_encryption), because the binlog
+            arrives decrypted.
+          - If this is empty, C(mysql_ha_backup_key) is installed as C(/etc/lossless-mysql-ha/backup.key). If both are
+            empty, nothing is encrypted.
         type: str
       backup_promise_days:
         description:

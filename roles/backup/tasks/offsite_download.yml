@@ -28,7 +28,7 @@
     - name: Off-site | Derive the public keys
       lossless.mysql_ha.mysql_backup_key:
         directory: "{{ backup_directory }}"
-        key_file: "{{ backup_key_file }}"
+        key_file: "{{ __backup_key_file }}"
         key: "{{ omit if __backup_download.only_add | default(false) else lookup('lossless.mysql_ha.value', 'mysql_ha_backup_key') or omit }}"
         old_keys: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_old_keys') }}"
         owner: "{{ 'root' if ansible_check_mode else __backup_user }}"
@@ -38,7 +38,7 @@
       check_mode: true
       changed_when: false
       diff: false
-      when: backup_key_file != ''
+      when: __backup_key_file != ''
 
     # The rclone configuration can name commands, so rclone runs as that file's owner.
     - name: Off-site | Find out what must be downloaded

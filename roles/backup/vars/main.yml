@@ -8,6 +8,7 @@ __backup_copier: lossless-mysql-backup-offsite
 __backup_configuration: /etc/lossless-mysql-ha/backup
 __backup_library: /usr/lib/lossless-mysql-ha
 __backup_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.backup
+__backup_key_file: "{{ lookup('lossless.mysql_ha.value', 'backup_key_file') }}"
 
 # Parsed values: with -e and in an INI inventory, lists are strings.
 __backup_fulls: "{{ lookup('lossless.mysql_ha.value', 'backup_fulls') }}"
@@ -42,7 +43,7 @@ __backup_stream_file: >-
       'ca': backup_ca_cert,
       'server_id': __backup_server_id | int,
       'compress': backup_compress | bool,
-      'key_file': backup_key_file,
+      'key_file': __backup_key_file,
       'engine': backup_stream_engine} }}
 __backup_removal_file: >-
   {{ {'cluster': backup_cluster,
@@ -75,7 +76,7 @@ __backup_full_files: >-
   {%- set _ = found.update({'full-' ~ full.name: {
         'schedule': full.name, 'cluster': backup_cluster, 'directory': backup_directory, 'members': __backup_members,
         'user': backup_full_user, 'password': backup_full_password, 'ca': backup_ca_cert,
-        'compress': backup_compress | bool, 'key_file': backup_key_file} | combine(own)}) -%}
+        'compress': backup_compress | bool, 'key_file': __backup_key_file} | combine(own)}) -%}
   {%- endfor -%}
   {{ found }}
 __backup_verification_file: >-
@@ -89,7 +90,7 @@ __backup_verification_file: >-
       'replication_password': backup_stream_password,
       'ca': backup_ca_cert,
       'server_id': __backup_server_id | int + 65536,
-      'key_file': backup_key_file,
+      'key_file': __backup_key_file,
       'include': backup_verification_include,
       'exclude': backup_verification_exclude,
       'assertions': backup_verification_assertions,

@@ -374,7 +374,7 @@ def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Se
     program, key = fake_clients.install(tmp_path / "bin", server.place), bytes(32)
     with Running(tmp_path, program) as stream:
         stream.until(lambda: stream.logged)
-    assert "[stream_key_missing]" in stream.logged[0] and "backup_key_file" in stream.logged[0]
+    assert "[stream_key_missing]" in stream.logged[0] and "mysql_ha_backup_key" in stream.logged[0]
     assert not stored(stream.repository)
     with Running(tmp_path, program, codec=FileCodec(key)) as stream:
         stream.until_has(server.executed)

@@ -7,6 +7,7 @@ import json
 from typing import Any
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.variables import value_of
 
 from .rendering import tasks, variable
 
@@ -50,6 +51,21 @@ def test_retention_gets_no_secret_and_catalogue_only_the_token() -> None:
 )
 def test_managers_are_given_the_address_that_the_catalogue_listens_on(given: dict[str, Any], url: str) -> None:
     assert variable("backup", "__backup_https_url", **given) == url
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ({}, ""),
+        ({"mysql_ha_backup_key": "canary"}, "/etc/lossless-mysql-ha/backup.key"),
+        ({"mysql_ha_backup_key": "canary", "backup_key_file": "/srv/key"}, "/srv/key"),
+        ({"backup_key_file": "/srv/key"}, "/srv/key"),
+    ],
+)
+def test_a_key_in_the_vault_is_enough_to_encrypt(given: dict[str, str], expected: str) -> None:
+    files = variable("backup", "__backup_files", backup_stream_password="a", backup_full_password="b", **given)
+    assert {files[each]["key_file"] for each in ("stream", "full-clone", "verification")} == {expected}
+    assert value_of("backup_key_file", given.get) == expected, "the restore playbooks read it outside the role"
 
 
 def test_schedule_keys_override_role_defaults() -> None:

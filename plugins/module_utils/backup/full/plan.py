@@ -29,7 +29,7 @@ PROGRAMS: Mapping[str, str] = {
     XTRABACKUP: "xtrabackup",
 }
 """The program that each method needs on the backup host."""
-SET_KEY = "Set mysql_ha_backup_key and backup_key_file, and run the playbook backup (docs/backup-encryption.md)."
+SET_KEY = "Set mysql_ha_backup_key in the vault, and run the playbook backup (docs/backup-encryption.md)."
 PRIMARY_UNKNOWN = "the primary is unknown or unreachable: the source's replication lag is unknown"
 BUSY = 16
 """A primary with more running statements than this is not chosen as the source."""

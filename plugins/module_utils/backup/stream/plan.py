@@ -172,7 +172,7 @@ def _reasons(source: Source, has_key: bool) -> list[Reason]:
                 "stream_key_missing",
                 f"the binlog of {source.name} is encrypted, but it arrives decrypted and would be stored in clear text",
                 {"member": source.name, "file": source.files[-1].name},
-                "Set backup_key_file, and run the playbook lossless.mysql_ha.backup.",
+                "Set mysql_ha_backup_key in the vault, and run the playbook lossless.mysql_ha.backup.",
             )
         )
     return found
