@@ -24,7 +24,6 @@ _ENCRYPTED = {
     "mysql_ha_keyring": "file",
     "server_settings": {"binlog_encryption": True},
     # The archiver refuses to store an encrypted binlog in plain text.
-    "backup_key_file": "/etc/lossless-mysql-ha/backup.key",
     "mysql_ha_backup_key": "{{ lookup('password', mysql_ha_lab_secrets ~ '/backup_key', length=32) | b64encode }}",
 }
 

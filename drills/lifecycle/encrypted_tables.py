@@ -25,7 +25,6 @@ def keyrings_lost(stage: Stage) -> Iterator[Check]:
         "mysql_ha_keyring": "file",
         "server_settings": {"innodb_redo_log_encrypt": True, "innodb_undo_log_encrypt": True},
         "backup_fulls": _FULLS,
-        "backup_key_file": "",  # the default, as in the manual
         "mysql_ha_backup_key": base64.b64encode(secrets.token_bytes(32)).decode(),
     }
     # The key is this run's, so no later drill could read the repository.
