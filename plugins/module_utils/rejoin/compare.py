@@ -359,14 +359,25 @@ class _Comparer:
                 self._compare_by_digest(named, None)
 
     def _compare_by_digest(self, named: TableName, lookups: Optional[Lookup]) -> None:
-        """Compare all rows matched by a lookup, or the whole table, with a single digest."""
+        """Compare all rows matched by a lookup, or the whole table, by digests.
+
+        Under constant writes, one digest of all rows never matches. They are then split into buckets, each of which
+        needs to match in only one round.
+        """
         layout = self._layout(named)
         if layout is None:
             return
-        sql, values = plan.digest_query(named.schema, named.table, layout, lookups)
+
+        def read(session: Session, split: bool = True) -> Answer:
+            return plan.parse_digests(self._query(session, *plan.digest_query(*named, layout, lookups, split=split)))
+
         settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         try:
-            self._rounds(lambda session: plan.parse_digest(self._query(session, sql, values)[0]), settling)
+            on_primary = read(self._primary, split=False)
+            self._catch_up()
+            if read(self._returning, split=False) == on_primary:
+                return
+            self._rounds(read, settling)
         except StatementFailed as error:
             if error.code != "sql_error":
                 raise

@@ -21,6 +21,8 @@ from ..rows.lookup import Lookup, RowLookupError, Statement, predicate, quoted
 
 MAX_RESULT_ROWS = 5000
 """Maximum number of rows in one result set."""
+BUCKETS = 4096
+"""Number of parts into which a digest of changing rows is split."""
 
 
 class TooMany(RowLookupError):
@@ -80,15 +82,22 @@ def rows_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lo
     return _select(selected, schema, table, f"{condition} GROUP BY 1", values)
 
 
-def digest_query(schema: str, table: str, layout: Layout, row_lookups: Optional[Lookup]) -> Statement:
-    """Build the query for one digest of all matching rows, or of the whole table; ``parse_digest`` reads it."""
+def digest_query(schema: str, table: str, layout: Layout, row_lookups: Optional[Lookup], *, split: bool) -> Statement:
+    """Build the query for the digest of all matching rows, or of the whole table; ``parse_digests`` reads it.
+
+    :param split: return one digest for each bucket of rows. That takes about twice as long.
+    """
     condition, values = predicate(layout, [row_lookups], "=") if row_lookups else ("TRUE", ())
-    sql = f"SELECT {aggregate(compared(layout), multiset=True)} FROM {quoted(schema)}.{quoted(table)} WHERE {condition}"
-    return sql if values else sql.replace("%%", "%"), values
+    selected = f"{_bucket(layout) if split else 0} AS bucket, {aggregate(compared(layout), multiset=True)}"
+    return _select(selected, schema, table, f"{condition} GROUP BY 1" if split else condition, values)
 
 
-def parse_digest(row: Mapping[str, Any]) -> Answer:
-    return {"all": f"{row['number']} {row['digest']} {row['total']}"}
+def _bucket(layout: Layout) -> str:
+    return f"CRC32({digest(layout.key_columns or layout.columns)}) MOD {BUCKETS}"
+
+
+def parse_digests(rows: Sequence[Mapping[str, Any]]) -> Answer:
+    return {str(row["bucket"]): f"{row['number']} {row['digest']} {row['total']}" for row in rows}
 
 
 def details_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lookup], *, reveal: bool) -> Statement:
