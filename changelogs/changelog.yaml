@@ -124,6 +124,8 @@ releases:
       bugfixes:
         - A CDC client or forgotten replica with semi-sync could take the place of a stopped replica, keep an isolated
           primary's lease, and let it confirm commits that a proven failover lost.
+        - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
+          altered around the failover.
         - A backup, restore or migration step that crashes in the background names its log. It was reported as killed.
         - A failover is no longer refused because MySQL counts a replica twice that has just reconnected.
         - A failover that was killed while a replica fetched its backlog was refused with ``unsafe_settings`` when it

@@ -358,18 +358,18 @@ class _Comparer:
             if self._layout(named) is not None:
                 self._compare_by_digest(named, None)
 
-    def _compare_by_digest(self, named: TableName, lookups: Optional[Lookup]) -> None:
+    def _compare_by_digest(self, named: TableName, lookup: Optional[Lookup]) -> None:
         """Compare all rows matched by a lookup, or the whole table, by digests.
 
         Under constant writes, one digest of all rows never matches. They are then split into buckets, each of which
-        needs to match in only one round.
+        needs to match in only one round. Buckets that keep changing are compared row by row.
         """
-        layout = self._layout(named)
-        if layout is None:
+        if self._layout(named) is None or (table := self._tables[named]) is None:
             return
 
         def read(session: Session, split: bool = True) -> Answer:
-            return plan.parse_digests(self._query(session, *plan.digest_query(*named, layout, lookups, split=split)))
+            query = plan.digest_query(*named, table.layout, lookup, split=split)
+            return plan.parse_digests(self._query(session, *query))
 
         settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         try:
@@ -388,7 +388,10 @@ class _Comparer:
         if settling.different:
             self._record_difference(Difference(named.schema, named.table, "count"))
         elif settling.unstable:
-            self._skip(f"{named.schema}.{named.table}: rows that kept changing")
+            try:
+                self._compare_rows(table, plan.Buckets(lookup, tuple(sorted(map(int, settling.unstable)))))
+            except plan.TooMany:
+                self._skip(f"{named.schema}.{named.table}: rows that kept changing")
 
     def _table(self, named: TableName) -> Optional[_Table]:
         """Return the table if its layout is identical on both servers; otherwise record the difference."""
@@ -419,12 +422,12 @@ class _Comparer:
         for start in range(0, len(lookups), table.batch):
             self._batch(table, lookups[start : start + table.batch])
 
-    def _not_overwritten(self, table: _Table, lookups: Sequence[Lookup], identities: set[str]) -> set[str]:
+    def _not_overwritten(self, table: _Table, rows: plan.Selection, identities: set[str]) -> set[str]:
         """Return the rows with a column that neither matches in some round nor changes on the rejoining server."""
         if self._query(self._primary, "SELECT @@GLOBAL.binlog_row_value_options AS partial")[0]["partial"]:
             self._skip_permanently("rows that kept changing, possibly by partial updates")
             return set()
-        sql, values = plan.details_query(*table.named, table.layout, lookups, reveal=False)
+        sql, values = plan.details_query(*table.named, table.layout, rows, reveal=False)
 
         def read(session: Session) -> dict[tuple[str, str], Any]:
             return {(str(row["identity"]), key): row[key] for row in self._query(session, sql, values) for key in row}
@@ -442,11 +445,25 @@ class _Comparer:
         return {identity for identity, _column in cells}
 
     def _batch(self, table: _Table, lookups: Sequence[Lookup]) -> None:
+        try:
+            self._compare_rows(table, lookups)
+        except plan.TooMany:
+            # Many child rows may reference one parent row.
+            if len(lookups) == 1:
+                self._compare_by_digest(table.named, lookups[0])
+            for half in (lookups[: len(lookups) // 2], lookups[len(lookups) // 2 :]) if len(lookups) > 1 else ():
+                self._batch(table, half)
+
+    def _compare_rows(self, table: _Table, rows: plan.Selection) -> None:
+        """Compare the selected rows one by one.
+
+        :raises TooMany: they do not fit into one result.
+        """
         named = table.named
         settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         try:
-            sql, values = plan.rows_query(named.schema, named.table, table.layout, lookups)
-            first = True
+            sql, values = plan.rows_query(named.schema, named.table, table.layout, rows)
+            first = not isinstance(rows, plan.Buckets)  # only the archive's rows are counted
 
             def read(session: Session) -> Answer:
                 nonlocal first
@@ -458,12 +475,7 @@ class _Comparer:
 
             self._rounds(read, settling)
         except plan.TooMany:
-            # Many child rows may reference one parent row.
-            if len(lookups) == 1:
-                self._compare_by_digest(named, lookups[0])
-            for half in (lookups[: len(lookups) // 2], lookups[len(lookups) // 2 :]) if len(lookups) > 1 else ():
-                self._batch(table, half)
-            return
+            raise
         except RowLookupError as error:
             self._skip(f"{named.schema}.{named.table}: {error}")
             return
@@ -477,14 +489,14 @@ class _Comparer:
             return
         unstable = set(settling.unstable)
         if unstable and self.accept_overwritten and table.layout.key:
-            unstable = self._not_overwritten(table, lookups, unstable)
+            unstable = self._not_overwritten(table, rows, unstable)
         if unstable:
             self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(unstable))
         if settling.different:
-            self._report_rows(table, lookups, settling.different)
+            self._report_rows(table, rows, settling.different)
 
-    def _report_rows(self, table: _Table, lookups: Sequence[Lookup], different: Mapping[str, Mismatch]) -> None:
-        on_primary, on_returning = self._details(table, lookups)
+    def _report_rows(self, table: _Table, rows: plan.Selection, different: Mapping[str, Mismatch]) -> None:
+        on_primary, on_returning = self._details(table, rows)
         for identity, each in different.items():
             if not table.layout.key:
                 what = "count"
@@ -508,14 +520,12 @@ class _Comparer:
             )
 
     def _details(
-        self, table: _Table, lookups: Sequence[Lookup]
+        self, table: _Table, rows: plan.Selection
     ) -> tuple[dict[str, dict[str, Any]], dict[str, dict[str, Any]]]:
         """Read per-column digests from the primary and the rejoining server. A difference counts even without them."""
         if not table.layout.key or len(self._differences) >= MAX_LISTED:
             return {}, {}
-        sql, values = plan.details_query(
-            table.named.schema, table.named.table, table.layout, lookups, reveal=self._reveal
-        )
+        sql, values = plan.details_query(table.named.schema, table.named.table, table.layout, rows, reveal=self._reveal)
         try:
             on_primary, on_returning = (
                 {str(row["identity"]): row for row in self._query(session, sql, values)}

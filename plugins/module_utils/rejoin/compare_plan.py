@@ -10,7 +10,7 @@ are never compared with the servers' values.
 from __future__ import annotations
 
 import re
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any, Mapping, NamedTuple, Optional, Sequence, Union
 
 from ..binlog.rows_json import value_of
 from ..rows.canonical import aggregate, column_digest, compared, digest, shown_value
@@ -27,6 +27,16 @@ BUCKETS = 4096
 
 class TooMany(RowLookupError):
     """Too many rows to compare individually."""
+
+
+class Buckets(NamedTuple):
+    """The rows that a lookup matches, or those of the whole table; with ``numbers``, only the rows in these buckets."""
+
+    lookup: Optional[Lookup]
+    numbers: tuple[int, ...] = ()
+
+
+Selection = Union[Sequence[Lookup], Buckets]
 
 
 # Row lookups
@@ -68,44 +78,53 @@ def by_name(image: Mapping[str, Any], layout: Layout) -> Mapping[str, Any]:
 # Queries
 
 
-def rows_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lookup]) -> Statement:
-    """Build the query for ``identity`` and ``content`` of each matching row; ``parse_rows`` reads its result.
-
-    :raises Unfit: the rows cannot be looked up.
-    """
-    if layout.key:
-        condition, values = predicate(layout, row_lookups, "=")
-        selected = f"{digest(layout.key_columns)} AS identity, {digest(layout.columns)} AS content"
-        return _select(selected, schema, table, condition, values)
-    condition, values = predicate(layout, row_lookups, "<=>")
-    selected = f"{digest(layout.columns)} AS identity, COUNT(*) AS content"
-    return _select(selected, schema, table, f"{condition} GROUP BY 1", values)
-
-
-def digest_query(schema: str, table: str, layout: Layout, row_lookups: Optional[Lookup], *, split: bool) -> Statement:
-    """Build the query for the digest of all matching rows, or of the whole table; ``parse_digests`` reads it.
-
-    :param split: return one digest for each bucket of rows. That takes about twice as long.
-    """
-    condition, values = predicate(layout, [row_lookups], "=") if row_lookups else ("TRUE", ())
-    selected = f"{_bucket(layout) if split else 0} AS bucket, {aggregate(compared(layout), multiset=True)}"
-    return _select(selected, schema, table, f"{condition} GROUP BY 1" if split else condition, values)
+def _condition(layout: Layout, rows: Selection, operator: str) -> Statement:
+    if not isinstance(rows, Buckets):
+        return predicate(layout, rows, operator)
+    condition, values = predicate(layout, [rows.lookup], "=") if rows.lookup else ("TRUE", ())
+    if rows.numbers:
+        condition += f" AND {_bucket(layout)} IN ({', '.join(map(str, rows.numbers))})"
+    return condition, values
 
 
 def _bucket(layout: Layout) -> str:
     return f"CRC32({digest(layout.key_columns or layout.columns)}) MOD {BUCKETS}"
 
 
+def rows_query(schema: str, table: str, layout: Layout, rows: Selection) -> Statement:
+    """Build the query for ``identity`` and ``content`` of each matching row; ``parse_rows`` reads its result.
+
+    :raises Unfit: the rows cannot be looked up.
+    """
+    if layout.key:
+        condition, values = _condition(layout, rows, "=")
+        selected = f"{digest(layout.key_columns)} AS identity, {digest(layout.columns)} AS content"
+        return _select(selected, schema, table, condition, values)
+    condition, values = _condition(layout, rows, "<=>")
+    selected = f"{digest(layout.columns)} AS identity, COUNT(*) AS content"
+    return _select(selected, schema, table, f"{condition} GROUP BY 1", values)
+
+
+def digest_query(schema: str, table: str, layout: Layout, lookup: Optional[Lookup], *, split: bool) -> Statement:
+    """Build the query for the digest of all matching rows, or of the whole table; ``parse_digests`` reads it.
+
+    :param split: return one digest for each bucket of rows, which takes longer.
+    """
+    condition, values = _condition(layout, Buckets(lookup), "=")
+    selected = f"{_bucket(layout) if split else 0} AS bucket, {aggregate(compared(layout), multiset=True)}"
+    return _select(selected, schema, table, f"{condition} GROUP BY 1" if split else condition, values)
+
+
 def parse_digests(rows: Sequence[Mapping[str, Any]]) -> Answer:
     return {str(row["bucket"]): f"{row['number']} {row['digest']} {row['total']}" for row in rows}
 
 
-def details_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lookup], *, reveal: bool) -> Statement:
+def details_query(schema: str, table: str, layout: Layout, rows: Selection, *, reveal: bool) -> Statement:
     """Build the query for ``identity`` and the column digests ``d0``, ``d1``, ... of each matching row.
 
     With ``reveal`` it also returns value prefixes ``v0``, ``v1``, ... The table must have a key.
     """
-    condition, values = predicate(layout, row_lookups, "=")
+    condition, values = _condition(layout, rows, "=")
     selected = [f"{digest(layout.key_columns)} AS identity"]
     selected += [f"{column_digest(column)} AS d{index}" for index, column in enumerate(layout.columns)]
     if reveal:

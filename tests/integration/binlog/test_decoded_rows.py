@@ -24,6 +24,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import ar
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare as compare_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.compare import Comparison, Limits, compare
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import version_tuple
@@ -582,3 +583,40 @@ def test_concurrent_writes_cause_no_false_difference(both: ReplicaPair) -> None:
         stop.set()
         for thread in threads:
             thread.join()
+
+
+@pytest.mark.parametrize("hot_row", [False, True])
+def test_recently_altered_table_is_compared_under_constant_writes(
+    both: ReplicaPair, monkeypatch: pytest.MonkeyPatch, hot_row: bool
+) -> None:
+    """The table is not in the archive, and changes between every read of the primary and that of the replica."""
+    source, table = both.primary, f"growing_{hot_row}".lower()
+    source.run(f"CREATE TABLE {table} (id INT PRIMARY KEY AUTO_INCREMENT, n BIGINT, bucket INT)")
+    source.run(f"INSERT INTO {table} (n) VALUES " + ", ".join(["(0)"] * 6000))
+    source.run(f"CREATE TABLE {table}_parent (id INT PRIMARY KEY)")
+    directory = both.archive(table, lambda: source.run(f"INSERT INTO {table}_parent VALUES (1)"))
+    both.caught_up()
+    executed = compare_module.executed
+
+    def write_first(session: Session, **limit: float) -> GtidSet:
+        source.run(f"INSERT INTO {table} (n) VALUES (0)")
+        if hot_row:
+            source.run(f"UPDATE {table} SET n = n + 1 WHERE id = 1")
+        return executed(session, **limit)
+
+    def differences() -> tuple[list[Any], Any]:
+        found = both.compare_at_rest(directory, accept_overwritten=True)
+        return [each.what for each in found.differences if each.table == table], found.not_compared
+
+    monkeypatch.setattr(compare_module, "executed", write_first)
+    monkeypatch.setattr(compare_module, "tables_with_unlogged_cascades", lambda _path: None)  # as before MySQL 9.6
+    monkeypatch.setattr(compare_module, "ALTERED_SINCE", f"SELECT 'tail' AS `schema`, '{table}' AS `table`, %s")
+    assert differences() == ([], {})
+    both.returning.run(f"UPDATE {table} SET n = -1 WHERE id = 4000")
+    assert differences() == (["count"], {})
+    if hot_row:
+        both.returning.run(f"UPDATE {table} SET n = 0 WHERE id = 4000")
+        found = both.compare_at_rest(directory)
+        assert (found.verdict, list(found.not_compared)) == ("unknown", [f"tail.{table}: rows that kept changing"])
+    source.run(f"DROP TABLE {table}, {table}_parent")
+    both.caught_up()
