@@ -33,8 +33,8 @@ class Failover:
             **({VARIABLE: fault} if fault else {}),
         )
 
-    def result(self, process: subprocess.Popen[str]) -> dict[str, Any]:
-        out, err = process.communicate(timeout=60)
+    def result(self, process: subprocess.Popen[str], within: float = 60) -> dict[str, Any]:
+        out, err = process.communicate(timeout=within)
         assert self.scratch.ADMIN_PASSWORD not in out + err
         assert self.scratch.REPLICATION_PASSWORD not in out + err
         assert out, err

@@ -93,7 +93,8 @@ def test_last_server_drops_a_partially_received_transaction(lossless: Any) -> No
     block_commits(s1, *LOAD)
     eventually(lambda: s2.value(QUEUEING), 120)
     s1.kill()
-    done = failover(mode="last_server", primary="s2", decided_by="Ada")
+    # Without another source to connect to, MySQL waits 60 s for the rest of the transaction.
+    done = failover.result(failover.start(mode="last_server", primary="s2", decided_by="Ada"), within=120)
     assert done.get("k") == 0, done
     s2.sql("INSERT INTO app.load_ VALUES (1, 'after')")
     assert s2.value("(SELECT COUNT(*) FROM app.load_)") == 1

@@ -80,6 +80,8 @@ def test_locks_and_progress_are_recognized(fresh):
         server, "UPDATE app.t SET v = CONCAT('😀', SLEEP(0.005))", "UPDATE app.t SET v = SLEEP(0.005)"
     ) as session:
         eventually(lambda: f"large transaction in session {session}" in progress())
+    # Enough rows to keep a processor with SHA instructions busy until the statement is killed.
+    server.sql(*(f"INSERT INTO app.t SELECT id + {1000 << power}, v FROM app.t" for power in range(6)))
     slow = "ALTER TABLE app.t ADD w CHAR(64) AS (SHA2(REPEAT(CONCAT(id, 'x'), 200000), 256)) STORED"
     with running(server, slow) as session:
         eventually(lambda: f"DDL in session {session}" in progress())
