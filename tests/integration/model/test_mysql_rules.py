@@ -156,7 +156,8 @@ def test_offline_mode_ends_clients_and_replicas_but_no_waiting_commit(db):
     is_ok = waiting_commit(db)
     db.set(1, offline_mode=True)
     fails_with(db, 2, CONNECTING, 3032)
-    assert (db.state(1).semi_sync.clients, db.state(1).semi_sync.wait_sessions) == (0, 1)
+    db.until(lambda: db.state(1).semi_sync.clients == 0)  # the other replica's dump thread ends independently
+    assert db.state(1).semi_sync.wait_sessions == 1
     db.set(1, rpl_semi_sync_source_enabled=False)
     db.until(lambda: len(db.state(1).executed) == 2)
     assert not is_ok()

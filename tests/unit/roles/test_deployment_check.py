@@ -70,11 +70,12 @@ def test_validate_accepts_the_usual_spellings_and_an_encrypted_key(play, tmp_pat
 
 def test_validate_reports_every_service_and_host(play, tmp_path):
     (tmp_path / "db3.key").write_text(Issued("other").key)
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars" / "all.yml").write_text("backup_keep_days: 1w\n")
     output = play(
         "validate",
         manager_cluster_defaults={"preferred_zone": "x"},
         manager_https_address="::",
-        backup_keep_days="1w",
         mysql_ha_consistency_runs=[{"name": "a", "modes": "whole", "on_calendar": "daily", "replicas": "db9"}],
         mysql_ha_consistency_assertions=[{"name": "a", "sql": "DELETE FROM t", "expect": "equal"}],
     )
