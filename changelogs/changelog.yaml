@@ -126,6 +126,8 @@ releases:
           primary's lease, and let it confirm commits that a proven failover lost.
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
           altered around the failover.
+        - With PyMySQL 1.0, as on Debian 12, the services kept the sockets of refused logins open until the next garbage
+          collection.
         - A backup, restore or migration step that crashes in the background names its log. It was reported as killed.
         - A failover is no longer refused because MySQL counts a replica twice that has just reconnected.
         - A failover that was killed while a replica fetched its backlog was refused with ``unsafe_settings`` when it

@@ -199,6 +199,16 @@ def test_mysql_error_number_is_kept(connect: Connect) -> None:
     assert (caught.value.errno, caught.value.evidence["errno"]) == (1045, 1045)
 
 
+def test_failed_login_closes_its_socket(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(_dialled: Any) -> None:
+        raise pymysql.err.OperationalError(3032, "The server is currently in offline mode")
+
+    monkeypatch.setattr(connect.outcome, "connect", refuse)
+    with pytest.raises(ConnectFailed):
+        opened()
+    assert not connect.outcome.open
+
+
 def test_cyclic_exception_chain_terminates() -> None:
     first, second = pymysql.err.OperationalError(1, "a"), OSError("b")
     first.__context__, second.__context__ = second, first
