@@ -375,11 +375,14 @@ class StepExecutor:
     def _do_TakeOver(self, step: steps.TakeOver, session: Session, state: ServerState, situation: Situation) -> None:
         within, threads = self._options.statement, self._apply(session, state, situation, state.received)
         self._still_locked()
-        self._guard(threads.retrieved | threads.executed == state.received, session, "it has received more")
+        # A primary that is open for administration may have committed since, for a privileged user or an event.
+        inherited = state.received | threads.executed.of([state.server_uuid])
+        self._guard(threads.retrieved | threads.executed == inherited, session, "it has received more")
         self._guard(self._revision(session) < step.row.revision, session, "the membership record changed")
         self._remove_source(session, state, receivers.no_errant)
         session.execute("SET GLOBAL super_read_only = OFF", within=within)
-        schema.write_term(session, dataclasses.replace(step.row, run_id=self._run_id), within=within)
+        row = dataclasses.replace(step.row, inherited=str(inherited), run_id=self._run_id)
+        schema.write_term(session, row, within=within)
         session.execute("SET GLOBAL super_read_only = ON", within=within)
 
     def _remove_source(self, session: Session, state: ServerState, errant: receivers.Errant) -> None:

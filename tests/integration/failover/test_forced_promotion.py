@@ -3,9 +3,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from concurrent.futures import ThreadPoolExecutor
 
+import pymysql
 import pytest
 from waiting import eventually
 
@@ -128,6 +130,20 @@ def test_a_server_that_is_never_promoted_can_be_named_as_the_last_one(lossless):
     s2.kill()
     assert run(mode="last_server", primary="s3").get("k") == 0
     s3.sql("INSERT INTO d.t VALUES (1)")
+
+
+def test_a_privileged_writer_does_not_stop_the_primary_from_running_alone(lossless):
+    """It commits while the run lifts super_read_only to lock the replication accounts."""
+    cluster, failover = lossless(2)
+    s1, s2 = cluster.servers
+    s1.sql("CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY AUTO_INCREMENT)")
+    s2.kill()
+    with ThreadPoolExecutor(1) as pool, s1.connected() as connection:
+        run = pool.submit(failover, mode="last_server", primary="s1", decided_by="Ada")
+        while not run.done():
+            with contextlib.suppress(pymysql.err.OperationalError):  # super_read_only
+                connection.cursor().execute("INSERT INTO d.t VALUES ()")
+    assert run.result().get("k") == 0, run.result().get("msg")
 
 
 def test_commits_do_not_wait_for_a_returning_replica_that_is_far_behind(lossless):
