@@ -334,7 +334,7 @@ class Session:
         except (pymysql.err.MySQLError, OSError, RuntimeError) as error:
             # After a failed login, PyMySQL 1.0 leaves the TLS socket open until the garbage collector finds it.
             if connection is not None:
-                connection._force_close()
+                connection._force_close()  # type: ignore[attr-defined]
             kind, text = _kind_of(error), _text(error)
             number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
             is_local_root = login.unix_socket and login.user == "root" and not login.password
