@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 from concurrent.futures import ThreadPoolExecutor
 
@@ -141,8 +140,10 @@ def test_a_privileged_writer_does_not_stop_the_primary_from_running_alone(lossle
     with ThreadPoolExecutor(1) as pool, s1.connected() as connection:
         run = pool.submit(failover, mode="last_server", primary="s1", decided_by="Ada")
         while not run.done():
-            with contextlib.suppress(pymysql.err.OperationalError):  # super_read_only
+            try:
                 connection.cursor().execute("INSERT INTO d.t VALUES ()")
+            except pymysql.err.OperationalError as error:
+                assert "super-read-only" in str(error), error
     assert run.result().get("k") == 0, run.result().get("msg")
 
 
