@@ -388,10 +388,18 @@ class _Comparer:
         if settling.different:
             self._record_difference(Difference(named.schema, named.table, "count"))
         elif settling.unstable:
-            try:
-                self._compare_rows(table, plan.Buckets(lookup, tuple(sorted(map(int, settling.unstable)))))
-            except plan.TooMany:
-                self._skip(f"{named.schema}.{named.table}: rows that kept changing")
+            self._compare_buckets(table, plan.Buckets(lookup, tuple(sorted(map(int, settling.unstable)))))
+
+    def _compare_buckets(self, table: _Table, buckets: plan.Buckets) -> None:
+        try:
+            self._compare_rows(table, buckets)
+        except plan.TooMany:
+            middle = len(buckets.numbers) // 2
+            if not middle:
+                self._skip(f"{table.named.schema}.{table.named.table}: rows that kept changing")
+                return
+            for half in (buckets.numbers[:middle], buckets.numbers[middle:]):
+                self._compare_buckets(table, buckets._replace(numbers=half))
 
     def _table(self, named: TableName) -> Optional[_Table]:
         """Return the table if its layout is identical on both servers; otherwise record the difference."""

@@ -7,8 +7,10 @@ test.
 
 from __future__ import annotations
 
+import contextlib
 import decimal
 import io
+import itertools
 import json
 import random
 import struct
@@ -25,7 +27,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare as compare_module
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare_plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.compare import Comparison, Limits, compare
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import COLUMNS, UNIQUE_KEYS, layout_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import version_tuple
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
@@ -428,7 +432,7 @@ class ReplicaPair:
     def compare(self, directory: str, **how: Any) -> Comparison:
         returning, primary = self.session(self.servers[1]), self.session(self.servers[0])
         try:
-            return compare(directory, returning, primary, limits=Limits(60, 10, 20), **how)
+            return compare(directory, returning, primary, **{"limits": Limits(60, 10, 20), **how})
         finally:
             returning.close()
             primary.close()
@@ -585,38 +589,66 @@ def test_concurrent_writes_cause_no_false_difference(both: ReplicaPair) -> None:
             thread.join()
 
 
-@pytest.mark.parametrize("hot_row", [False, True])
+class AlteredTable:
+    """A table that is not in the archive, and changes between every read of the primary and that of the replica."""
+
+    def __init__(self, both: ReplicaPair, monkeypatch: pytest.MonkeyPatch, name: str, rows: int, key: str) -> None:
+        self.both, self.name, self.writes = both, name, []
+        source, executed = both.primary, compare_module.executed
+        source.run(f"CREATE TABLE {name} (id INT {key}, n BIGINT, bucket INT)")
+        source.run(f"INSERT INTO {name} (id, n) VALUES " + ", ".join(f"({n}, 0)" for n in range(1, rows + 1)))
+        source.run(f"CREATE TABLE {name}_parent (id INT PRIMARY KEY)")
+        self.directory = both.archive(name, lambda: source.run(f"INSERT INTO {name}_parent VALUES (1)"))
+        both.caught_up()
+        ids = itertools.count(rows + 1)
+
+        def write_first(session: Session, **limit: float) -> GtidSet:
+            for statement in (f"INSERT INTO {name} (id, n) VALUES ({next(ids)}, 0)", *self.writes):
+                source.run(statement)
+            return executed(session, **limit)
+
+        monkeypatch.setattr(compare_module, "executed", write_first)
+        monkeypatch.setattr(compare_module, "tables_with_unlogged_cascades", lambda _path: None)  # as before MySQL 9.6
+        monkeypatch.setattr(compare_module, "ALTERED_SINCE", f"SELECT 'tail' AS `schema`, '{name}' AS `table`, %s")
+
+    def differences(self) -> tuple[list[Any], Any]:
+        found = self.both.compare_at_rest(self.directory, limits=Limits(), accept_overwritten=True)
+        return [each.what for each in found.differences if each.table == self.name], found.not_compared
+
+    def drop(self) -> None:
+        self.both.primary.run(f"DROP TABLE {self.name}, {self.name}_parent")
+        self.both.caught_up()
+
+
+@pytest.mark.parametrize(("hot_row", "key"), [(False, "PRIMARY KEY"), (True, "PRIMARY KEY"), (False, "")])
 def test_recently_altered_table_is_compared_under_constant_writes(
-    both: ReplicaPair, monkeypatch: pytest.MonkeyPatch, hot_row: bool
+    both: ReplicaPair, monkeypatch: pytest.MonkeyPatch, hot_row: bool, key: str
 ) -> None:
-    """The table is not in the archive, and changes between every read of the primary and that of the replica."""
-    source, table = both.primary, f"growing_{hot_row}".lower()
-    source.run(f"CREATE TABLE {table} (id INT PRIMARY KEY AUTO_INCREMENT, n BIGINT, bucket INT)")
-    source.run(f"INSERT INTO {table} (n) VALUES " + ", ".join(["(0)"] * 6000))
-    source.run(f"CREATE TABLE {table}_parent (id INT PRIMARY KEY)")
-    directory = both.archive(table, lambda: source.run(f"INSERT INTO {table}_parent VALUES (1)"))
-    both.caught_up()
-    executed = compare_module.executed
-
-    def write_first(session: Session, **limit: float) -> GtidSet:
-        source.run(f"INSERT INTO {table} (n) VALUES (0)")
-        if hot_row:
-            source.run(f"UPDATE {table} SET n = n + 1 WHERE id = 1")
-        return executed(session, **limit)
-
-    def differences() -> tuple[list[Any], Any]:
-        found = both.compare_at_rest(directory, accept_overwritten=True)
-        return [each.what for each in found.differences if each.table == table], found.not_compared
-
-    monkeypatch.setattr(compare_module, "executed", write_first)
-    monkeypatch.setattr(compare_module, "tables_with_unlogged_cascades", lambda _path: None)  # as before MySQL 9.6
-    monkeypatch.setattr(compare_module, "ALTERED_SINCE", f"SELECT 'tail' AS `schema`, '{table}' AS `table`, %s")
-    assert differences() == ([], {})
-    both.returning.run(f"UPDATE {table} SET n = -1 WHERE id = 4000")
-    assert differences() == (["count"], {})
+    table = AlteredTable(both, monkeypatch, f"growing_{hot_row}_{bool(key)}".lower(), 6000, key)
     if hot_row:
-        both.returning.run(f"UPDATE {table} SET n = 0 WHERE id = 4000")
-        found = both.compare_at_rest(directory)
-        assert (found.verdict, list(found.not_compared)) == ("unknown", [f"tail.{table}: rows that kept changing"])
-    source.run(f"DROP TABLE {table}, {table}_parent")
-    both.caught_up()
+        table.writes.append(f"UPDATE {table.name} SET n = n + 1 WHERE id = 1")
+    assert table.differences() == ([], {})
+    both.returning.run(f"UPDATE {table.name} SET n = -1 WHERE id = 4000")
+    assert table.differences() == (["count"], {})
+    if hot_row:
+        both.returning.run(f"UPDATE {table.name} SET n = 0 WHERE id = 4000")
+        found = both.compare_at_rest(table.directory)
+        assert (found.verdict, list(found.not_compared)) == ("unknown", [f"tail.{table.name}: rows that kept changing"])
+    table.drop()
+
+
+@pytest.mark.long
+def test_changing_buckets_that_exceed_one_result_are_compared(
+    both: ReplicaPair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The 500 hot rows share their buckets with about 7,000 others."""
+    table = AlteredTable(both, monkeypatch, "large", 60_000, "PRIMARY KEY")
+    table.writes.append("UPDATE large SET n = n + 1 WHERE id <= 500")
+    assert table.differences() == ([], {})
+    with contextlib.closing(both.session(both.servers[0])) as session:
+        found = (session.query(sql, ("tail", "large"), within=10) for sql in (COLUMNS, UNIQUE_KEYS))
+        bucket = compare_plan._bucket(layout_of(*found))
+    hidden = f"SELECT MAX(id) FROM large WHERE {bucket} = (SELECT MAX({bucket}) FROM large WHERE id <= 500)"
+    both.returning.run(f"UPDATE large SET n = -1 WHERE id = {both.primary.run(hidden + ' AND id <= 60000')[0][0]}")
+    assert table.differences() == (["row"], {})
+    table.drop()
