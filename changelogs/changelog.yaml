@@ -125,7 +125,8 @@ releases:
         - A CDC client or forgotten replica with semi-sync could take the place of a stopped replica, keep an isolated
           primary's lease, and let it confirm commits that a proven failover lost.
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
-          altered around the failover.
+          altered around the failover. A server whose comparison stays inconclusive for 30 minutes, for whatever reason, is
+          now cloned.
         - With PyMySQL 1.0, as on Debian 12, the services kept the sockets of refused logins open until the next garbage
           collection.
         - A backup, restore or migration step that crashes in the background names its log. It was reported as killed.

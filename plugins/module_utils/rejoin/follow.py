@@ -45,7 +45,7 @@ from ..services.fault_points import reach
 from ..services.service_log import stdout_log
 from ..topology import lineage, reattachment
 from ..topology.observe import Members
-from . import config, errant, peers, record, relay_discard, reopen, self_clone
+from . import config, errant, inconclusive, peers, record, relay_discard, reopen, self_clone
 from .announce import announce, build_row
 from .compare import DIFFERENT as NOT_EQUAL
 from .compare import EQUAL, UNKNOWN, compare
@@ -327,6 +327,9 @@ class RejoinService:
             verdict, why = _VERDICTS[compared.verdict], compared.why
             if verdict == PENDING and compared.for_good:
                 verdict = TO_BE_CLONED
+            elif verdict == PENDING and inconclusive.count(self._settings.records, pending, self._now()):
+                verdict = TO_BE_CLONED
+                why += f"; no attempt in {inconclusive.RETRY_FOR / 60:g} minutes was conclusive"
         if verdict == PENDING:
             self._log(f"comparison with {primary.name} is inconclusive: {why}; will retry")
             self._announce(build_row(pending, PENDING, why), primary)

@@ -405,11 +405,11 @@ def test_replica_that_applied_unacknowledged_transactions_is_cloned(
     assert (code, started) == (0 if hindrance else follow.EXIT_AGAIN, expected)
 
 
-def clones_started(scene, config_values, monkeypatch):
+def clones_started(scene, config_values, monkeypatch, now=1.0):
     started = []
     monkeypatch.setattr(self_clone.Cloner, "_start", lambda _self, it: started.append(it.gtids) or self_clone.UNDER_WAY)
     loaded = config.parse(json.dumps({**config_values, "clone_user": "c"}))
-    follow.RejoinService(loaded, scene.lines.append, now=lambda: 1.0, host="db1").run()
+    follow.RejoinService(loaded, scene.lines.append, now=lambda: now, host="db1").run()
     return started
 
 
@@ -428,6 +428,26 @@ def test_rewound_server_is_cloned_if_it_cannot_be_compared(scene, config_values,
     scene.pending()
     scene.verdict, scene.for_good = verdict, True
     assert clones_started(scene, config_values, monkeypatch) == [str(gtids("1:101"))] * cloned
+
+
+@pytest.mark.parametrize("times", [(0, 1, 2, 1799, 1800), (0, 86_400, 86_401), (86_400, 0, 1, 1800)])
+def test_rewound_server_is_cloned_after_half_an_hour_and_three_inconclusive_comparisons(
+    scene, config_values, monkeypatch, times
+):
+    """The second host was down for a day; the clock of the third was set back."""
+    scene.pending()
+    scene.verdict = compare.UNKNOWN
+    cloned = [bool(clones_started(scene, config_values, monkeypatch, now)) for now in times]
+    assert cloned == [False] * (len(times) - 1) + [True]
+    assert "no attempt in 30 minutes was conclusive" in record.read(scene.records).why
+
+
+@pytest.mark.parametrize("stored", ['{"rewound_at": 0.5, "since": 0, "attempts": 9}', "[]", "{}", '{"rewo'])
+def test_comparisons_of_an_earlier_rewind_and_a_damaged_count_are_ignored(scene, config_values, monkeypatch, stored):
+    scene.pending()
+    scene.verdict = compare.UNKNOWN
+    Path(scene.records, follow.inconclusive.NAME).write_text(stored)
+    assert not clones_started(scene, config_values, monkeypatch, now=86_400)
 
 
 def test_no_automatic_clone_starts_during_an_operators_rejoin(scene, config_values, monkeypatch):
