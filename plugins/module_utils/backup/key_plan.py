@@ -94,9 +94,9 @@ def _without_key_file(facts: KeyFacts) -> Optional[HaError]:
         "stored_key_missing",
         f"{why}, but backup_key_file is not set",
         evidence={"missing_keys": sorted(facts.missing)},
-        next_step="Set backup_key_file in the inventory to the path of the key file, such as"
-        f" /etc/lossless-mysql-ha/backup.key, and {_AGAIN}. Unencrypted backups need a repository of their own"
-        " (mysql_ha_backup_directory).",
+        next_step="Set mysql_ha_backup_key in the vault and remove an empty backup_key_file from the inventory, or set"
+        f" backup_key_file to the path of an existing key file. Then {_AGAIN}. Unencrypted backups need a repository of"
+        " their own (mysql_ha_backup_directory).",
     )
 
 

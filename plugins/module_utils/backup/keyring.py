@@ -149,8 +149,8 @@ def key_not_available(file: str, identifiers: Sequence[str], key: Optional[bytes
             "stored_key_missing",
             f"{needs}, and no key file was given",
             evidence=evidence,
-            next_step="Set backup_key_file (in a module: key_file) to the path of the key file. If this host does not"
-            f" have the key, also set mysql_ha_backup_key in the vault and {RUN_PLAYBOOK}.",
+            next_step=f"Set mysql_ha_backup_key in the vault and {RUN_PLAYBOOK}. If this host already has the key, set"
+            " backup_key_file (in a module: key_file) to its path instead.",
         )
     return HaError(
         "stored_key_wrong",

@@ -314,7 +314,8 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
             "stored_key_missing",
             f"{full.name} is encrypted",
             {},
-            "Set backup_key_file (module option key_file) to the path of its key on the backup host.",
+            "Set mysql_ha_backup_key in the vault to its key, and run the playbook lossless.mysql_ha.backup. If the"
+            " backup host already has the key, set backup_key_file (module option key_file) to its path instead.",
         )
     if full.needs_keyring and host.mysqld and not host.keyring:
         yield Reason(
