@@ -117,6 +117,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             Act(),
             # Without ``Request.cut`` the procedure never demotes a reachable primary; a manager has seen the partition.
             Expect(FAIL_OVER, by_procedure=REFUSE),
+            Acknowledged(NEW),
         ),
         gate=True,
     ),
@@ -368,7 +369,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         "disk_full",
         23,
         "the primary's data disk is full: it responds but accepts no writes, and another server takes over",
-        (Inject("disk_full"), Act(), Expect(FAIL_OVER, within=15.0, by_procedure=REFUSE)),
+        (Inject("disk_full"), Act(), Expect(FAIL_OVER, within=15.0, by_procedure=REFUSE), Acknowledged(NEW)),
         limits="a read-only file system is not tested: remounting needs a privilege that the lab's hosts lack",
     ),
     Scenario(
@@ -431,6 +432,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             LOCAL_CLIENTS,
             Act(points=CUT_POINTS),
             Expect(FAIL_OVER, within=120.0, by_procedure=REFUSE),
+            Acknowledged(NEW),
         ),
     ),
     Scenario(

@@ -124,3 +124,11 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
         "read_replicas",
     }
     assert list(EMERGENCY_POINTS) == [point for point in POINTS if point in EMERGENCY_POINTS], "in their order"
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda each: each.name)
+def test_the_writer_runs_until_a_promoted_server_has_acknowledged(scenario: Scenario) -> None:
+    """The writer stops after the last step, and the verdict needs a commit on the new primary."""
+    for number, step in enumerate(scenario.steps):
+        if isinstance(step, Expect) and step.outcome == FAIL_OVER:
+            assert any(isinstance(later, Acknowledged) for later in scenario.steps[number:])
