@@ -127,6 +127,9 @@ releases:
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
           altered around the failover. A server whose comparison stays inconclusive for 30 minutes, for whatever reason, is
           now cloned.
+        - On MySQL 8.4, a ``TIME`` of 32 hours or more inside a ``JSON`` value stopped a table recovery, and an export shortened
+          it.
+        - The memory of a keeper rose by several MiB over many changes of primary.
         - With PyMySQL 1.0, as on Debian 12, the services kept the sockets of refused logins open until the next garbage
           collection.
         - A backup, restore or migration step that crashes in the background names its log. It was reported as killed.

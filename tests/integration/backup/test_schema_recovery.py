@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import object_names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.schema import run, source
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.schema.snapshot import SelectionSnapshot
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import primary
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import json_values, primary
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import run as table_run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
@@ -376,6 +376,18 @@ def test_incomplete_transfer_is_removed(recovery: Recovery) -> None:
         recovery.merge()
     assert len(recovery.leftovers()) == 2
     assert table_run.abort_transfer(request.primary, False).changed and not recovery.leftovers()
+
+
+def test_every_hour_of_a_time_in_json_is_recreated(recovery: Recovery) -> None:
+    """MySQL 8.4 reads 40 hours as 32, and 32 as 24."""
+    times = [f"CAST('{sign}{hour}:02:03.5' AS TIME(6))" for hour in range(839) for sign in ("", "-")]
+    rows = ", ".join(f"({number}, JSON_ARRAY({time}), NULL)" for number, time in enumerate(times))
+    recovery.s1.sql("CREATE TABLE hr.times (id INT PRIMARY KEY, j JSON, k JSON)", f"INSERT INTO hr.times VALUES {rows}")
+    rendered = recovery.s1.sql(f"SELECT id, {json_values.literal('j')} AS value FROM hr.times")
+    cases = " ".join(f"WHEN {row['id']} THEN {row['value']}" for row in rendered)
+    recovery.s1.sql(f"UPDATE hr.times SET k = CASE id {cases} END")
+    same = recovery.s1.sql("SELECT COUNT(*) AS n FROM hr.times WHERE j = k AND CAST(j AS CHAR) = CAST(k AS CHAR)")
+    assert same == [{"n": len(times)}]
 
 
 def test_export_loads_with_the_same_rows(recovery: Recovery, tmp_path: Path) -> None:

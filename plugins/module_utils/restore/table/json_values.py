@@ -34,10 +34,19 @@ _TYPE = (
     " WHEN 'DOUBLE' THEN 'DOUBLE' WHEN 'DATE' THEN 'DATE' WHEN 'TIME' THEN 'TIME(6)' WHEN 'DATETIME' THEN 'DATETIME(6)'"
     f" ELSE CONCAT('DECIMAL(65, ', IF(LOCATE('.', {_TEXT}), LENGTH({_TEXT}) - LOCATE('.', {_TEXT}), 0), ')') END"
 )
+_PRINTED = f"JSON_UNQUOTE({_NODE})"
+_PRINTED_TIME = f"CAST({_PRINTED} AS TIME(6))"
+_EXACT_TIME = (
+    f"CAST(IF({_NODE} = CAST({_PRINTED_TIME} AS JSON), {_PRINTED_TIME}, ADDTIME({_PRINTED_TIME},"
+    f" MAKETIME(IF(LEFT({_PRINTED}, 1) = '-', -8, 8) * LEAST(HOUR({_PRINTED_TIME}) DIV 24, 25), 0, 0)))"
+    " AS CHAR CHARACTER SET utf8mb4)"
+)
+"""MySQL 8.4 reads every 32 hours of a TIME in JSON as 24, so writing back what it prints would shorten it again.
+With a factor above 25, the result could exceed the largest TIME."""
 _SCALAR = (
     f"IF(JSON_TYPE({_NODE}) = 'BLOB',"
-    f" CONCAT('FROM_BASE64(', QUOTE(SUBSTRING(JSON_UNQUOTE({_NODE}), {len(_BINARY) + 1})), ')'),"
-    f" CONCAT('CAST(', QUOTE(JSON_UNQUOTE({_NODE})), ' AS ', {_TYPE}, ')'))"
+    f" CONCAT('FROM_BASE64(', QUOTE(SUBSTRING({_PRINTED}, {len(_BINARY) + 1})), ')'),"
+    f" CONCAT('CAST(', QUOTE(IF(JSON_TYPE({_NODE}) = 'TIME', {_EXACT_TIME}, {_PRINTED})), ' AS ', {_TYPE}, ')'))"
 )
 
 
