@@ -6,7 +6,9 @@ from __future__ import annotations
 import collections
 import os
 
-from ..binlog.archive import MANIFEST_NAME
+from ..binlog import archive
+from ..binlog.rows_json import ROW
+from ..errors import HaError
 from ..files.durable_file import read_json_or_empty
 from ..server.schema import SCHEMA
 
@@ -14,16 +16,24 @@ _TABLES_SHOWN = 10
 
 
 def describe(directories: str) -> str:
-    """Return a sentence with the changes by table, or an empty string if an archive has no decoded rows.
+    """Return a sentence with the changes by table, or an empty string if an archive's rows cannot be read.
 
     :param directories: the archives, separated by a comma and a space.
     """
-    manifests = [read_json_or_empty(os.path.join(each, MANIFEST_NAME)) for each in directories.split(", ")]
+    paths = directories.split(", ")
+    manifests = [read_json_or_empty(os.path.join(each, archive.MANIFEST_NAME)) for each in paths]
     if not directories or not all(each.get("rows") for each in manifests):
         return ""
-    rows: collections.Counter[str] = collections.Counter()
-    for table in (table for each in manifests for table in each["tables"] if table["schema"] != SCHEMA):
-        rows[f"{table['schema']}.{table['table']}"] += table["write"] + table["update"] + table["delete"]
+    try:
+        # The manifest counts row events, and one event can hold many rows.
+        rows = collections.Counter(
+            f"{entry['schema']}.{entry['table']}"
+            for path, manifest in zip(paths, manifests)
+            for entry in archive.objects(path, manifest)
+            if entry["kind"] == ROW and entry["schema"] != SCHEMA
+        )
+    except HaError:
+        return ""
     parts = [f"{count} row changes in {name}" for name, count in rows.most_common(_TABLES_SHOWN)]
     if len(rows) > _TABLES_SHOWN:
         parts.append(f"changes in {len(rows) - _TABLES_SHOWN} more tables")

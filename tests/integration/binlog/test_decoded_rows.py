@@ -26,8 +26,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import ar
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import archive_contents, compare_plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare as compare_module
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare_plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.compare import Comparison, Limits, compare
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import COLUMNS, UNIQUE_KEYS, layout_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
@@ -559,6 +559,7 @@ def test_concurrent_writes_cause_no_false_difference(both: ReplicaPair) -> None:
     source.run("CREATE TABLE busy (id INT PRIMARY KEY, n BIGINT)")
     source.run("INSERT INTO busy VALUES " + ", ".join(f"({number}, 0)" for number in range(300)))
     directory = both.archive("busy", lambda: source.run("UPDATE busy SET n = 1"))
+    assert archive_contents.describe(directory) == "The archive has 300 row changes in tail.busy."
     both.caught_up()
     stop = threading.Event()
 

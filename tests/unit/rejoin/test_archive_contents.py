@@ -8,8 +8,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.archive_c
 
 
 def archive(directory, tables, statements=0, undecoded=()):
+    """Each table's rows are in one event."""
     directory.mkdir()
-    counted = [{"schema": s, "table": t, "write": 1, "update": n - 1, "delete": 0} for s, t, n in tables]
+    counted = [{"schema": s, "table": t, "write": 0, "update": 1, "delete": 0} for s, t, _n in tables]
+    lines = [{"kind": "row", "schema": s, "table": t} for s, t, n in tables for _ in range(n)]
+    lines += [{"kind": "statement"}] * statements
+    (directory / "rows.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     rows = {"statements": statements, "undecoded": list(undecoded)}
     (directory / "manifest.json").write_text(json.dumps({"tables": counted, "rows": rows}))
     return str(directory)
@@ -35,3 +39,5 @@ def test_no_application_data_is_claimed_only_if_everything_was_decoded(tmp_path,
 
 def test_nothing_is_claimed_about_an_unreadable_archive(tmp_path):
     assert describe(f"{archive(tmp_path / 'a', [HEARTBEATS])}, {tmp_path}") == describe("") == ""
+    (tmp_path / "a" / "rows.jsonl").unlink()
+    assert describe(str(tmp_path / "a")) == ""

@@ -68,10 +68,11 @@ def traits(member: Fields) -> list[str]:
     delay = real(member.get("replication_delay_s"))
     if delay:
         return [f"read replica, delayed by {format_duration(delay, coarse=True)}"]
-    if member.get("read_replica"):
-        return ["read replica"]
+    # A witness of the standby city is registered as a read replica, but serves no reads.
     if member.get("witness"):
         return ["witness"]
+    if member.get("read_replica"):
+        return ["read replica"]
     flags = (("never_promote", "never promoted"), ("sidecar", "with a sidecar witness"))
     return [text for key, text in flags if member.get(key)]
 
