@@ -26,6 +26,7 @@ from .commands import Commands
 CHECKOUT = Path(__file__).resolve().parents[3]
 NAME = os.environ.get("VIP_SCRATCH", "vipscratch")
 LIBRARY = "/usr/lib/lossless-mysql-ha"
+PYTHON = ("env", f"PYTHONPATH={LIBRARY}", "python3")
 PACKAGE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper"
 V6 = ipaddress.IPv6Network((0xFD5A7C1E << 96 | zlib.crc32(NAME.encode()) << 64, 64))
 DATABASES = ("db1", "db2", "db3")
@@ -273,8 +274,7 @@ class Host:
 
     @staticmethod
     def program(name: str, *arguments: str) -> tuple[str, ...]:
-        python = ("env", f"PYTHONPATH={LIBRARY}", "python3")
-        return (*python, "-m", f"{PACKAGE}.{name}", *arguments)
+        return (*PYTHON, "-m", f"{PACKAGE}.{name}", *arguments)
 
     def stop_keeper(self) -> None:
         if self.runs("keeper"):

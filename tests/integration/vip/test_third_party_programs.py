@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from .scratch import CHECKOUT, PACKAGE, V6, WRITE_PORT, eventually
+from .scratch import CHECKOUT, PACKAGE, PYTHON, V6, WRITE_PORT, eventually
 from .test_write_port import connect, query
 
 pytestmark = pytest.mark.long
@@ -164,7 +164,7 @@ def test_dns_hook_retries_updates_the_record_and_rejects_an_older_term(site):
 
 def preflight_warnings(host):
     program = f"from {PACKAGE}.preflight import *; print(check(Request({WRITE_PORT}, 0, 3306, 33062)))"
-    return host.run(*host.program("")[:4], "-c", program)
+    return host.run(*PYTHON, "-c", program)
 
 
 @pytest.mark.parametrize("firewall", ["firewalld", "ufw"])
