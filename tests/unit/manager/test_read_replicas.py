@@ -131,3 +131,7 @@ def test_failover_dry_run_does_not_count_read_replica_as_semi_sync() -> None:
     cluster = Cluster(3, 1, db3={"acknowledges": False})
     found = simulate_failover(config(cluster.members), cluster.observe())
     assert [reason.code for reason in found.reasons] == ["too_few_acknowledgers_left"]
+
+
+def test_a_witness_of_the_standby_city_is_shown_as_a_witness():
+    assert member_status.traits({"witness": True, "read_replica": True}) == ["witness"]
