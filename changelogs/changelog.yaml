@@ -127,6 +127,8 @@ releases:
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
           altered around the failover. A server whose comparison stays inconclusive for 30 minutes, for whatever reason, is
           now cloned.
+        - While commits were blocked, the keeper could send no out-of-band heartbeat for seconds, more often with distant
+          replicas. If the primary died then, the failover was refused with ``semi_sync_unobserved``.
         - On MySQL 8.4, a ``TIME`` of 32 hours or more inside a ``JSON`` value stopped a table recovery, and an export shortened
           it.
         - The memory of a keeper rose by several MiB over many changes of primary.

@@ -10,6 +10,7 @@ evaluates them.
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import threading
 from typing import Any, Callable, Mapping, Optional
@@ -24,6 +25,8 @@ from .lease_quorum import Answer, Confirmation, LocalSemiSync, Membership, confi
 
 POLL_EVERY = 0.25
 PING_EVERY = 3.0
+_CLOCK_READINGS = 16
+"""Readings of a replica's clock to keep. An out-of-band heartbeat with an older one would no longer be fresh."""
 
 SETTINGS: Mapping[str, Any] = {"wait_timeout": 4 * 3600}
 """Session settings on the semi-sync replicas. An out-of-band heartbeat lives as long as its connection. It must
@@ -249,7 +252,8 @@ class ReplicaPoller(threading.Thread):
         self._within = within
         self._session: Optional[Session] = None
         self._left = threading.Event()
-        self._replica_clock: Optional[tuple[float, float]] = None
+        self._replica_clock: collections.deque[tuple[float, float]] = collections.deque(maxlen=_CLOCK_READINGS)
+        """Its last readings, each with the local time at which it had arrived."""
         self._last_sent: Optional[OutOfBandHeartbeat] = None
 
     def leave(self) -> None:
@@ -269,7 +273,8 @@ class ReplicaPoller(threading.Thread):
         """Query the replica once, or send a keepalive if no query is needed."""
         try:
             if self._session is None or not self._session.usable:
-                self._session = self._replica_clock = None
+                self._session = None
+                self._replica_clock.clear()
                 self._session = self._connect(self.member)
                 if self._last_sent is not None:
                     # The out-of-band heartbeat was lost with the old connection. It is still valid with its original
@@ -286,9 +291,11 @@ class ReplicaPoller(threading.Thread):
     def ask(self, session: Session) -> None:
         """Send the out-of-band heartbeat, then query the replica's receiver."""
         own = self.quorum.own()
-        # Send only state that was read after this replica's clock was; see ``server/out_of_band_heartbeat.py``.
-        if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
-            self._last_sent = OutOfBandHeartbeat(own.heartbeat, self._replica_clock[0])
+        # The timestamp must be from before the state was read; see ``server/out_of_band_heartbeat.py``. The last
+        # reading often is not, because ``LocalReader`` runs in step with this thread.
+        earlier = [reading for reading, arrived_at in self._replica_clock if own and arrived_at <= own.asked_at]
+        if own is not None and earlier:
+            self._last_sent = OutOfBandHeartbeat(own.heartbeat, earlier[-1])
             out_of_band_heartbeat.publish_heartbeat(session, self._last_sent, within=self._within)
         if witness.is_witness(session):
             asked_at = self._clock()
@@ -303,7 +310,7 @@ class ReplicaPoller(threading.Thread):
             )
             return
         answer = read_answer(row, self.member, asked_at)
-        self._replica_clock = (answer.clock, self._clock())
+        self._replica_clock.append((answer.clock, self._clock()))
         self.quorum.put_answer(answer)
 
 

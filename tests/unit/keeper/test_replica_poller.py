@@ -144,6 +144,29 @@ def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_re
     assert reported and reported.heartbeat.server_uuid == ME
 
 
+@pytest.mark.parametrize("polls_for_each_read", [1, 4])
+def test_out_of_band_heartbeat_is_sent_although_the_state_is_always_read_during_a_poll(
+    quorum: QuorumState, polls_for_each_read: int
+) -> None:
+    """Both threads wake at the same time and have the same period, so they stay in step."""
+    clock, server, peer = Clock(), Server(), Server(OTHER)
+    reader = LocalReader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
+    poller = ReplicaPoller(quorum, DB2, lambda _member: peer, clock)  # type: ignore
+    answer = peer.one
+
+    def answer_after_the_read(sql: str, *arguments: Any, **options: Any) -> Any:
+        if sql == replica_poller.REPLICA_QUERY and peer.clock % polls_for_each_read == 0:
+            reader.read(True)
+        return answer(sql, *arguments, **options)
+
+    peer.one = answer_after_the_read  # type: ignore
+    for number in range(1, 14):
+        peer.clock = float(number)
+        poller.poll(True)
+    # The last read was during poll 12, and the last time from before it is that of poll 11.
+    assert [said["said_at"] for said in heartbeats_sent(peer)][-1:] == [11.0]
+
+
 def test_out_of_band_heartbeat_is_resent_after_a_reconnect(quorum: QuorumState) -> None:
     """The primary may be dead by then, and this is its only remaining semi-sync state."""
     clock, server, peers = Clock(), Server(), [Server(OTHER), Server(OTHER)]
