@@ -11,7 +11,7 @@ def archive(directory, tables, statements=0, undecoded=()):
     """Each table's rows are in one event."""
     directory.mkdir()
     counted = [{"schema": s, "table": t, "write": 0, "update": 1, "delete": 0} for s, t, _n in tables]
-    lines = [{"kind": "row", "schema": s, "table": t} for s, t, n in tables for _ in range(n)]
+    lines = [{"kind": "row", "schema": s, "table": t} for s, t, n in tables for _row in range(n)]
     lines += [{"kind": "statement"}] * statements
     (directory / "rows.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     rows = {"statements": statements, "undecoded": list(undecoded)}
