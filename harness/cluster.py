@@ -118,9 +118,9 @@ class Cluster:
         return dict(json.loads(self.hosts.run(name, "sh", "-c", f"cat {STATUS_PATH} 2>/dev/null || echo {{}}")))
 
     def write_port_open(self, name: str) -> bool:
-        """Return whether that host accepts a connection from this machine on its write port."""
+        """Return whether that host accepts a connection from this machine on its write port, if it has one."""
         member = next(member for member in self.access.members if member.name == name)
-        return mysql_responds(Endpoint(member.host, self.access.write_ports[name]))
+        return name in self.access.write_ports and mysql_responds(Endpoint(member.host, self.access.write_ports[name]))
 
     def holds_vip(self, name: str) -> bool:
         """Return whether that host holds the VIP, according to its keeper's status file."""
