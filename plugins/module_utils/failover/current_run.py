@@ -124,6 +124,7 @@ class Run:
 
     ``frozen``: members whose receivers are stopped; they are started again if this run is refused.
     ``carried``: the old primary's last reported semi-sync state, carried over from an earlier run.
+    ``repointed``: the members that an abandoned promotion may have re-pointed; None without its journal.
     """
 
     def __init__(
@@ -136,6 +137,7 @@ class Run:
         self.report = Report(journal.run_id, request.mode)
         self.frozen: list[str] = []
         self.carried: Optional[CarriedSemiSyncState] = None
+        self.repointed: Optional[Sequence[str]] = None
         self._former_sources: dict[str, tuple[ServerState, Member]] = {}
         self._acknowledgement = acknowledgement
         self._began = 0.0
@@ -249,7 +251,13 @@ class Run:
         return waiting.wait(name, gtids)
 
     def next_term(
-        self, start: Start, elected: Elected, following: Sequence[str], states: Mapping[str, ServerState], proof: str
+        self,
+        start: Start,
+        elected: Elected,
+        following: Sequence[str],
+        states: Mapping[str, ServerState],
+        proof: str,
+        repointed: Sequence[str] = (),
     ) -> NextTerm | Refusal:
         return plan.next_term(
             start,
@@ -262,9 +270,10 @@ class Run:
             proof=proof,
             run_id=self.journal.run_id,
             inherited=elected.received,
+            repointed=repointed,
         )
 
-    def write_promotion(self, start: Start, elected: Elected, proof: Proof) -> None:
+    def write_promotion(self, start: Start, elected: Elected, proof: Proof, row: TermRow) -> None:
         """Journal the promotion and its proof. This is the point of no return: a later run rolls forward from it."""
         self.journal.write(
             "promote",
@@ -272,6 +281,7 @@ class Run:
             elected_uuid=elected.server_uuid,
             received=str(elected.received),
             start=dataclasses.asdict(start),
+            registered=[member.name for member in row.acknowledgers],
             zero_loss=proof.zero_loss,
             proof=proof.as_result(),
             accepted_by=self.report.accepted_by,

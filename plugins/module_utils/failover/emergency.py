@@ -290,7 +290,8 @@ def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proo
         for s in frozen.states.values()
         if s.name != elected.name and s.name not in errant and s.received <= elected.received
     ]
-    decision = run.next_term(start, elected, [s.name for s in followers], frozen.states, proof.zero_loss)
+    repointed = plan.possibly_repointed(start, elected, frozen, run.repointed)
+    decision = run.next_term(start, elected, [s.name for s in followers], frozen.states, proof.zero_loss, repointed)
     if refusal:
         run.refuse(refusal)
     if isinstance(decision, Refusal):
@@ -298,7 +299,7 @@ def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proo
     if proof.zero_loss != proofs.PROVEN:
         run.report.accepted_by = run.request.accept_data_loss
     run.report.notes += decision.notes
-    run.write_promotion(start, elected, proof)
+    run.write_promotion(start, elected, proof, decision.row)
     return finish_promotion(run, start, elected, decision, state, followers)
 
 

@@ -681,6 +681,21 @@ def source_of(replica: ServerState, term: TermRow) -> Member:
     return next((m for m in database_servers(term.members) if m.listens_at(*address)), primary)
 
 
+def possibly_repointed(
+    start: Start, elected: Elected, frozen: Observation, journaled: Optional[Sequence[str]]
+) -> list[str]:
+    """Return the unreachable semi-sync replicas that an earlier run may have re-pointed.
+
+    :param journaled: those that it set out to re-point. Without its journal, any replica that replicates from the
+        elected server shows that there was such a run.
+    """
+    unreachable = [m.name for m in start.term.acknowledgers if m.name not in start.acknowledgers] + list(frozen.silent)
+    if journaled is not None:
+        return [name for name in unreachable if name in journaled]
+    sources = {source_of(state, start.term).server_uuid for state in frozen.states.values()}
+    return unreachable if elected.server_uuid in sources or frozen.states[elected.name].semi_sync.clients else []
+
+
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:
     """Return whether the old primary still cannot acknowledge commits.
 
@@ -735,20 +750,24 @@ def next_term(
     proof: str,
     run_id: str,
     inherited: GtidSet = EMPTY,
+    repointed: Sequence[str] = (),
 ) -> Union[NextTerm, Refusal]:
     """Build the new primary's membership record: its semi-sync replicas and k.
 
     :param following: the names of the servers that are re-pointed to the elected one and may acknowledge.
     :param uuids: server_uuid by name, for the reachable servers.
     :param inherited: the GTIDs that the elected server has when it is promoted.
+    :param repointed: the unreachable members that an earlier run may have re-pointed to it. They could
+        acknowledge, so they stay registered. They do not count towards k.
     """
     old = {m.server_uuid: m for m in start.term.members}
+    unreachable = [m.name for m in members if m.name in repointed and m.name not in following]
     rows = []
     for member in members:
         uuid = uuids.get(member.name) or next((m.server_uuid for m in start.term.members if m.name == member.name), "")
         if not uuid:
             continue
-        acknowledges = member.name in following or uuid == elected_uuid
+        acknowledges = member.name in (*following, *unreachable) or uuid == elected_uuid
         # A member that is out of service stays out: this run does not re-point it.
         out = old[uuid].out if uuid in old and not acknowledges else ""
         # Only convergence changes a member's role.
@@ -769,8 +788,11 @@ def next_term(
         )
     kept = {m.server_uuid for m in rows}
     rows += [dataclasses.replace(m, acknowledges=False) for uuid, m in old.items() if uuid not in kept]
-    n = len([m for m in rows if m.acknowledges and m.server_uuid != elected_uuid])
-    notes = []
+    n = len([m for m in rows if m.acknowledges and m.server_uuid != elected_uuid and m.name not in unreachable])
+    notes = [
+        f"{name} was unreachable, but stays registered: an earlier run may have re-pointed it to {elected}"
+        for name in unreachable
+    ]
     k = start.term.k
     if n < k:
         if request.lower_k != TO_REMAINING or not n:

@@ -167,6 +167,11 @@ class _InterruptedPromotion:
     start: Start
     elected: Elected
 
+    @property
+    def registered(self) -> Sequence[str]:
+        """Return the semi-sync replicas of the record that it was to write. Journals before 0.3.0 do not list them."""
+        return tuple(self.record.get("registered", self.start.acknowledgers))
+
 
 def _roll_forward(
     run: Run, promotion: _InterruptedPromotion, observation: Observation, diagnosis: Diagnosis
@@ -204,7 +209,10 @@ def _repoint_remaining(
     to_repoint = [
         s
         for s in observation.states.values()
-        if s.server_uuid in uuids and not s.follows(primary.server_uuid) and not s.writable
+        if s.server_uuid in uuids
+        and not s.follows(primary.server_uuid)
+        and not s.writable
+        and not (s.received - primary.received).of([promotion.start.old_primary_uuid])
     ]
     run.disable_semi_sync(to_repoint)
     if to_repoint:
@@ -277,6 +285,7 @@ def _start_over(run: Run, promotion: _InterruptedPromotion, observation: Observa
         ahead = [s for n, s in observation.states.items() if n in start.acknowledgers]
         switchover.undo_interrupted(run, start, old, ahead)
     run.frozen = [n for n in start.acknowledgers if n in observation.states and start.mode == EMERGENCY]
+    run.repointed = promotion.registered
     run.journal.close_other(promotion.run, f"{name} had not begun to serve")
     run.report.notes.append(f"run {promotion.run.run_id} had begun to promote {name}; starting over")
 
@@ -316,17 +325,20 @@ def _continue_promotion(
     old = observation.states.get(start.old_primary)
     if old is not None and old.writable:
         start = dataclasses.replace(start, cut=True)  # so that it is fenced
+    candidates = {
+        name: s
+        for name, s in observation.states.items()
+        if name in start.acknowledgers or (start.mode == PLANNED and name == start.old_primary)
+    }
     followers = [
         s
-        for s in observation.states.values()
-        if s.name != elected.name
-        and s.received <= elected.received | state.received
-        and not s.writable
-        and (s.name in start.acknowledgers or (start.mode == PLANNED and s.name == start.old_primary))
+        for s in candidates.values()
+        if s.name != elected.name and s.received <= elected.received | state.received and not s.writable
     ]
     run.disable_semi_sync(followers)
     following = [s.name for s in followers]
-    decision = run.next_term(start, elected, following, observation.states, promotion.record["zero_loss"])
+    repointed = [name for name in promotion.registered if name not in candidates]
+    decision = run.next_term(start, elected, following, observation.states, promotion.record["zero_loss"], repointed)
     if isinstance(decision, Refusal):
         run.refuse(decision)
     run.journal.write("promote", **_payload(promotion.record))

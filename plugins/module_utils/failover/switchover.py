@@ -226,7 +226,7 @@ def _promote(
             raise combine_errors(failures)
         run.refuse(decision)
     run.report.record_proof(proof)
-    run.write_promotion(start, elected, proof)
+    run.write_promotion(start, elected, proof, decision.row)
     rest = [states[n] for n in following if n not in ahead and n != start.old_primary]
     to_demote = [old] if old is not None else []
     with run.phase("arm"):

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import signal
 import threading
 from typing import Any
@@ -168,6 +169,29 @@ def test_killed_failover_is_resumed(lossless: Any, point: str) -> None:
     assert new.name == done["new_primary"] and rows(new) == [1, 2]
     new.sql("INSERT INTO app.ledger VALUES (3, 30)")
     eventually(lambda: rows(s2) == rows(s3) == [1, 2, 3])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("same_journal", [True, False])
+def test_replica_that_only_a_killed_failover_reached_stays_registered(lossless: Any, same_journal: bool) -> None:
+    cluster, failover = lossless(5, k=2)
+    s1, s2, *_others, s5 = cluster.servers
+    s1.sql(*TABLE)
+    for server in cluster.servers[1:]:
+        server.catches_up(s1)
+    s1.kill()
+    killed = failover.start(fault="acknowledgers:after", mode="emergency", primary="s2")
+    killed.communicate(timeout=60)
+    assert killed.returncode == -signal.SIGKILL
+    members = failover.arguments()["members"]
+    members[-1]["port"] = 1  # nothing listens there
+    journal = failover.journal if same_journal else failover.journal.with_name("other")
+    done = failover(mode="emergency", primary="s2", members=members, journal_directory=str(journal), lock_wait=10)
+    assert not done.get("failed") and done["zero_loss"] == "proven", done
+    assert s5.replica()["Source_Host"] == s2.address and s5.status("Rpl_semi_sync_replica_status") == "ON"
+    (term,) = s2.sql("SELECT members FROM lossless_ha.term ORDER BY revision DESC LIMIT 1")
+    assert [m["name"] for m in json.loads(term["members"]) if m["acknowledges"]] == ["s2", "s3", "s4", "s5"]
+    assert any("s5 was unreachable, but stays registered" in note for note in done["notes"])
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import contextlib
+import copy
 from pathlib import Path
 from typing import Iterator
 
@@ -319,3 +320,58 @@ def test_later_run_cannot_prove_what_the_manager_saw_to_be_false(tmp_path: Path)
             run(cluster, request, tmp_path)
         assert refused.value.code == "committed_transactions_missing"
     assert run(cluster, Request(EMERGENCY, accept_data_loss="the DBA"), tmp_path).zero_loss == "unproven"
+
+
+@pytest.mark.parametrize("second_host", ["first", "other"])
+def test_repointed_replica_stays_registered_if_the_next_run_cannot_reach_it(tmp_path: Path, second_host: str) -> None:
+    # These servers have no keepers, so after some steps only the journal can supply the proof.
+    request, repointed = Request(EMERGENCY, accept_data_loss="dba"), 0
+    for place in range(boundaries(lambda: after_crash(6, 2), Request(EMERGENCY), tmp_path / "count")):
+        cluster, directory = after_crash(6, 2), tmp_path / str(place)
+        with pytest.raises(Killed):
+            run(cluster, Request(EMERGENCY), directory / "first", kill_at=place)
+        cluster.servers["db6"].reachable = False
+        with contextlib.suppress(Refused):
+            primary = cluster.servers[run(cluster, request, directory / second_host).new_primary]
+            if cluster.servers["db6"].source == primary.name:
+                assert "db6" in [member.name for member in cluster.term_of(primary).acknowledgers], place
+                repointed += 1
+    assert repointed > 5
+
+
+def test_resumed_run_leaves_out_a_replica_that_no_run_has_reached(tmp_path: Path) -> None:
+    def make() -> Cluster:
+        cluster = after_crash(5, 2)
+        cluster.kill("db5")
+        return cluster
+
+    for place in range(boundaries(make, Request(EMERGENCY), tmp_path / "count")):
+        cluster, directory = make(), tmp_path / str(place)
+        with pytest.raises(Killed):
+            run(cluster, Request(EMERGENCY), directory, kill_at=place)
+        primary = cluster.servers[run(cluster, Request(EMERGENCY), directory).new_primary]
+        assert [member.name for member in cluster.term_of(primary).acknowledgers] == ["db3", "db4"], place
+
+
+def test_replica_that_stayed_registered_is_not_repointed_if_it_is_ahead(tmp_path: Path) -> None:
+    cluster = Cluster(6, 2)
+    cluster.beat("db1")
+    for server in cluster.followers("db1")[:-1]:
+        server.receiver = CONNECTING
+    assert not cluster.commit("db1")
+    cluster.kill("db1")
+    cluster.servers["db6"].reachable = False
+
+    def kill_after(step: str, directory: Path) -> None:
+        rehearsal, journal = LiveEffects(copy.deepcopy(cluster)), Journal(str(directory / "rehearsal"), "ledger", "x")
+        Procedure(rehearsal, cluster.members, Request(EMERGENCY), journal).run()
+        place = max(number for number, each in enumerate(rehearsal.trace) if each.startswith(step)) + 1
+        with pytest.raises(Killed):
+            run(cluster, Request(EMERGENCY), directory, kill_at=place)
+
+    kill_after("repoint", tmp_path / "first")
+    kill_after("write_term", tmp_path / "other")
+    cluster.servers["db6"].reachable = True
+    primary = cluster.servers[run(cluster, Request(EMERGENCY), tmp_path / "other").new_primary]
+    assert "db6" in [member.name for member in cluster.term_of(primary).acknowledgers]
+    assert cluster.servers["db6"].source == "db1"

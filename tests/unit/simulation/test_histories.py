@@ -184,6 +184,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(1001343, id="a switchover needs the old primary, whose account an interrupted site has locked"),
         pytest.param(1009604, id="a sidecar misses a failover, and then receives from the old primary"),
         pytest.param(1007886, id="only the manager is there to repair a sidecar that missed a failover"),
+        pytest.param(4001072, id="a replica is re-pointed by one failover, and unreachable for the next"),
     ],
 )
 def test_rare_history(seed: int) -> None:
