@@ -125,7 +125,8 @@ releases:
         - A CDC client or forgotten replica with semi-sync could take the place of a stopped replica, keep an isolated
           primary's lease, and let it confirm commits that a proven failover lost.
         - A replica that an interrupted failover had re-pointed, and that the next run could not reach, acknowledged the commits
-          of the new primary without being registered. It now stays in the membership record.
+          of the new primary without being registered. So did an old primary that an interrupted switchover had demoted.
+          Both now stay in the membership record.
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
           altered around the failover. A server whose comparison stays inconclusive for 30 minutes, for whatever reason, is
           now cloned.

@@ -48,7 +48,7 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
     frozen = _leave_out_diverged(run, start, plan.without_waiting_commits(frozen, partly_promoted))
     elected = _elect_and_apply(run, start, frozen)
     proof, state = _prove(run, start, frozen, elected)
-    return _promote(run, start, frozen, elected, proof, state)
+    return _promote(run, start, frozen, elected, proof, state, plan.demoted_to(elected, state, primary, start.term))
 
 
 # --- confirm that the primary is down -------------------------------------------------------------------------------
@@ -280,8 +280,19 @@ def _query_primary(run: Run, start: Start) -> Optional[ServerState]:
 
 
 # --- promote --------------------------------------------------------------------------------------------------------
-def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proof: Proof, state: ServerState) -> Report:
-    """Check that the proof suffices, choose the new primary's replicas, and pass the point of no return."""
+def _promote(
+    run: Run,
+    start: Start,
+    frozen: Observation,
+    elected: Elected,
+    proof: Proof,
+    state: ServerState,
+    demoted: Optional[ServerState],
+) -> Report:
+    """Check that the proof suffices, choose the new primary's replicas, and pass the point of no return.
+
+    :param demoted: the old primary, if it is already a replica of the elected server.
+    """
     run.report.record_proof(proof)
     refusal = plan.check_proof(proof, run.request)
     errant = _find_errant_gtids(run, start, frozen)
@@ -290,6 +301,7 @@ def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proo
         for s in frozen.states.values()
         if s.name != elected.name and s.name not in errant and s.received <= elected.received
     ]
+    followers += [demoted] if demoted else []
     repointed = plan.possibly_repointed(start, elected, frozen, run.repointed)
     decision = run.next_term(start, elected, [s.name for s in followers], frozen.states, proof.zero_loss, repointed)
     if refusal:
@@ -340,7 +352,7 @@ def finish_promotion(
         # The replicas had time to connect while semi-sync was enabled. The first commit would wait for them anyway.
         require_k_replicas(elected, row, run.effects.connected(repointed, row.k))
         run.effects.wait_for_clients(elected.name, row.k)
-    if start.cut:
+    if start.cut and all(s.name != start.old_primary for s in followers):
         with run.phase("fence"):
             run.effects.keep_locks()
             _fence(run, start.old_primary)

@@ -696,6 +696,15 @@ def possibly_repointed(
     return unreachable if elected.server_uuid in sources or frozen.states[elected.name].semi_sync.clients else []
 
 
+def demoted_to(
+    elected: Elected, state: ServerState, old_primary: Optional[ServerState], term: TermRow
+) -> Optional[ServerState]:
+    """Return the old primary if an interrupted switchover has made it a replica of the elected server, in ``state``."""
+    if old_primary is None or old_primary.writable or source_of(old_primary, term).server_uuid != elected.server_uuid:
+        return None
+    return old_primary if old_primary.received <= elected.received | state.received else None
+
+
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:
     """Return whether the old primary still cannot acknowledge commits.
 

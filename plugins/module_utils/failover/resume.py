@@ -325,11 +325,9 @@ def _continue_promotion(
     old = observation.states.get(start.old_primary)
     if old is not None and old.writable:
         start = dataclasses.replace(start, cut=True)  # so that it is fenced
-    candidates = {
-        name: s
-        for name, s in observation.states.items()
-        if name in start.acknowledgers or (start.mode == PLANNED and name == start.old_primary)
-    }
+    with_old = start.mode == PLANNED or start.old_primary in promotion.registered
+    names = (*start.acknowledgers, start.old_primary) if with_old else start.acknowledgers
+    candidates = {name: s for name, s in observation.states.items() if name in names}
     followers = [
         s
         for s in candidates.values()
