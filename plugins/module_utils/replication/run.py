@@ -29,6 +29,7 @@ from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts, read_outdated_services
 from .plan import Decide, Settled, next_step
 from .schema_repair import SchemaRepair
+from .schema_repair_plan import RepairSchema
 from .situation import DesiredState, ServerFacts, Situation, find_primary
 
 REPEATS = 3
@@ -109,12 +110,12 @@ def converge(
     try:
         before = reader.read_situation()
         repair = SchemaRepair(lambda: reader.pool, desired, options)
-        repairs = () if decide else _repair_schema(repair, reader, before, lock, check_only)
+        repairs, latest = ((), before) if decide else _repair_schema(repair, reader, before, lock, check_only)
         if repairs and check_only:
             primary = schema_damage.acting_primary(before.observation)
             unknown = "the steps after this repair cannot be predicted"
             return Report(True, primary.name if primary else "", repairs, before, before, desired, (unknown,))
-        repaired = reader.read_situation() if repairs else before
+        repaired = reader.read_situation() if repairs else latest
         report = _converge(reader, desired, options, repaired, lock, decide or next_step, check_only)
         changed = report.changed or bool(repairs)
         return dataclasses.replace(report, changed=changed, steps=(*repairs, *report.steps), before=before)
@@ -128,22 +129,29 @@ def _repair_schema(
     situation: Situation,
     lock: Callable[[Situation], _Locked],
     check_only: bool,
-) -> tuple[dict[str, Any], ...]:
-    """Repair the damage of a dump or a DROP, if any, and return the steps. Appliers catch up without the lock."""
+) -> tuple[tuple[dict[str, Any], ...], Situation]:
+    """Repair the damage of a dump or a DROP, if any. Appliers catch up without the lock.
+
+    :returns: the steps, and the last situation that was read before them.
+    """
     started = time.monotonic()
     step = repair.plan(situation)
     if step and not check_only:
+        # A refusal is checked under the lock too: a failover looks like damage until its record has committed.
         with lock(situation) as locked:
             situation = reader.read_situation()
-            if step := repair.plan(situation):
+            step = repair.plan(situation)
+            if isinstance(step, RepairSchema):
                 repair.write(step, situation, locked.check)
+    if isinstance(step, Refusal):
+        raise step.as_error()
     done = [_as_dict(step, time.monotonic() - started)] if step else []
     for each in repair.plan_appliers(situation, step):
         started = time.monotonic()
         if not check_only:
             repair.resume(each, situation)
         done.append(_as_dict(each, time.monotonic() - started))
-    return tuple(done)
+    return tuple(done), situation
 
 
 def _converge(

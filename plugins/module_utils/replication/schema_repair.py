@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import uuid
-from typing import Callable, Iterator, Optional
+from typing import Callable, Iterator, Optional, Union
 
 from ..binlog import remote_file, stream_protocol
 from ..errors import HaError
@@ -34,10 +34,12 @@ class SchemaRepair:
         self._within = options.statement
         self._logged: dict[str, LoggedTerms] = {}
 
-    def plan(self, situation: Situation) -> Optional[RepairSchema]:
-        """Return the repair, if the schema needs one. The binlog is read at most once, and only on suspicion.
+    def plan(self, situation: Situation) -> Union[RepairSchema, Refusal, None]:
+        """Return the repair or its refusal, if the schema needs one.
 
-        :raises HaError: the repair is refused.
+        The binlog is read at most once, and only on suspicion.
+
+        :raises HaError: the damage is evident, and the binlog cannot be read.
         """
         primary = schema_damage.acting_primary(situation.observation)
         if primary is None or primary.name not in self._desired.names:
@@ -60,10 +62,7 @@ class SchemaRepair:
         logged = self._logged[primary.name]
         if not is_evident and primary.term and logged.damaged_at <= primary.term.written_at:
             return None
-        decision = schema_repair_plan.decide(situation, apply_standby(self._desired, primary.name), primary, logged)
-        if isinstance(decision, Refusal):
-            raise decision.as_error()
-        return decision
+        return schema_repair_plan.decide(situation, apply_standby(self._desired, primary.name), primary, logged)
 
     def _binlogs(self, primary: ServerState) -> Iterator[logged_terms.Events]:
         pool, within = self._pool(), self._within

@@ -8,6 +8,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.probe import witness_sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.schema_repair_plan import LoggedTerms
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import ServerFacts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import receiver_checkpoint, witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import DEFERRED_SYNC, MAXIMUM_TIMEOUT_MS
@@ -178,3 +179,12 @@ def _deferred_sync(server: Server) -> dict[str, str]:
     acknowledges = "ON" if server.replica_enabled else "OFF"
     names = ("rpl_semi_sync_replica_enabled", "rpl_semi_sync_replica_status")
     return {"sync_relay_log": str(DEFERRED_SYNC), **dict.fromkeys(names, acknowledges)}
+
+
+def logged_terms(server: Server) -> LoggedTerms:
+    """Return the terms in the binlog, including those of commits that still wait. No history damages the schema."""
+    log = server.data.log[server.data.purged :]
+    records = [each.term for each in log if each.term]
+    primaries = {(row.term, row.primary_uuid) for row in records}
+    primaries |= {(each.heartbeat.term, each.origin) for each in log if each.heartbeat}
+    return LoggedTerms(primaries, max((row.revision for row in records), default=0))

@@ -31,7 +31,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
     stopped_server,
     withdraw,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import facts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import facts, logged_terms
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.schema_repair import SchemaRepair
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
     applier,
     client_sessions,
@@ -168,6 +169,9 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(facts.read_facts, lambda c: readings.facts(world, c.server))
     yield from query(applier.read_activity, lambda c: ApplierActivity(gtid_set(c.server.data.executed)))
     yield from query(clone_facts.read_progress, lambda c: readings.clone_progress(c.server))
+    # The search receives a connection in place of binlog files.
+    yield SchemaRepair, "_binlogs", lambda self, primary: self._pool().session(primary.name)
+    yield logged_terms, "search", lambda c, changed_at: c.call(lambda: readings.logged_terms(c.server), 10.0)
     # Not simulated: filters, XA, events, long transactions, routing, and a clone in progress.
     yield from query(read.read_log, lambda c: ("binlog.000001", {}))
     yield from query(facts.read_account_locks, lambda c: readings.facts(world, c.server).replication_accounts)

@@ -185,11 +185,18 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(1009604, id="a sidecar misses a failover, and then receives from the old primary"),
         pytest.param(1007886, id="only the manager is there to repair a sidecar that missed a failover"),
         pytest.param(4001072, id="a replica is re-pointed by one failover, and unreachable for the next"),
+        pytest.param(8652, id="a failover elects the server to which a switchover has demoted the old primary"),
     ],
 )
 def test_rare_history(seed: int) -> None:
     ended = history.run(generate(seed))
     assert not ended.failure, ended.describe()
+
+
+def test_site_does_not_take_a_running_failover_for_a_damaged_schema() -> None:
+    ended = history.run(generate(1232))
+    outcomes = [event.text for event in ended.events if event.who == "operator" and event.text.startswith("site: ")]
+    assert not ended.failure and outcomes[0] == "site: done", ended.describe()
 
 
 def test_removed_replica_is_needed_again_while_the_other_is_locked_out() -> None:
