@@ -194,6 +194,22 @@ def test_replica_that_only_a_killed_failover_reached_stays_registered(lossless: 
     assert any("s5 was unreachable, but stays registered" in note for note in done["notes"])
 
 
+@pytest.mark.long
+def test_failover_counts_the_old_primary_that_a_killed_switchover_has_demoted(lossless: Any) -> None:
+    cluster, failover = lossless(3, k=2)
+    s1, s2, s3 = cluster.servers
+    s1.sql(*TABLE)
+    killed = failover.start(fault="demote:after", mode="planned", primary="s2")
+    killed.communicate(timeout=60)
+    assert killed.returncode == -signal.SIGKILL and s1.replica()["Source_Host"] == s2.address
+    other = str(failover.journal.with_name("other"))
+    done = failover(mode="emergency", primary="s2", replace_primary="s1", journal_directory=other, lock_wait=10)
+    assert not done.get("failed") and (done["zero_loss"], done["n"], done["k"]) == ("proven", 2, 2), done
+    s2.sql("INSERT INTO app.ledger VALUES (3, 30)")
+    eventually(lambda: rows(s1) == rows(s3) == [1, 2, 3])
+    assert not writable(s1) and s1.variable("offline_mode") == "OFF"
+
+
 @pytest.mark.parametrize(
     "point", ["block:after", "term:after", *long("prepare:after", "drain:after", "arm:after", "demote:before")]
 )
