@@ -228,6 +228,7 @@ class Faults:
         for name in (m.name for m in self._operator.members if m.name != primary.name and not m.witness):
             server = self._world.servers[name]
             server.data = Data(data.log[: data.committed - 1])
+            primary.acknowledgements.pop(server.server_id, None)  # it never had the commit that is in transit
             self.reset_replica(Fault("reset_replica", name))
 
     def lose_other_disks(self, fault: Fault) -> None:

@@ -62,11 +62,12 @@ class Dump:
     """A binlog dump thread. ``sent``: how much of the source's binlog its replica has.
 
     ``acknowledged``: the end of the last transaction that was transmitted. One that the replica already had when it
-    connected is skipped, and so not acknowledged.
+    connected is skipped, and so not acknowledged. ``uuid``: the one that the replica had then.
     """
 
     number: int
     replica: Server
+    uuid: str
     user: str
     semi_sync: bool
     sent: int = 0
@@ -223,7 +224,7 @@ class Server:
 
     @property
     def dump_threads(self) -> list[DumpThread]:
-        own = [DumpThread(d.number, d.user, d.replica.name, d.replica.uuid, d.semi_sync) for d in self.dumps.values()]
+        own = [DumpThread(d.number, d.user, d.replica.name, d.uuid, d.semi_sync) for d in self.dumps.values()]
         return own + (self.foreign.threads if self.foreign else [])
 
     @property

@@ -200,7 +200,8 @@ class World:
             if refusal:
                 channel.receiver, channel.receiver_error = OFF, (13114, f"Got fatal error 1236: {refusal}")
                 return
-            channel.dump = source.dumps[replica.key] = Dump(next(self._threads), replica, user, channel.semi_sync)
+            dump = Dump(next(self._threads), replica, replica.uuid, user, channel.semi_sync)
+            channel.dump = source.dumps[replica.key] = dump
             channel.dump.started_at = self.scheduler.now
             channel.receiver, channel.receiver_error, channel.heard_at = ON, (0, ""), self.scheduler.now
 
