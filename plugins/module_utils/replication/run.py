@@ -309,6 +309,8 @@ class _SituationReader:
                 self.pool.close()
                 self.pool = self._pool((*self.pool.members, *extra))
                 return self.read_situation()
+            if self.pool.add_former_sidecars(observation):
+                return self.read_situation()
 
         adds_witnesses = self._tables and witness_plan.adds_witnesses(term, self._desired)
 

@@ -48,6 +48,7 @@ class Members(Pool):
         self._logs: dict[str, tuple[Session, str, Mapping[str, str]]] = {}
         self._reads_witnesses = witnesses
         self._sidecar_ports: dict[str, int] = {}
+        self._former_sidecar_ports: dict[str, int] = {}
         self._sidecars: dict[str, Session] = {}
         self._last_read: dict[str, ServerState] = {}
 
@@ -71,6 +72,18 @@ class Members(Pool):
         self._require_not_aborted(name)
         return session
 
+    def add_former_sidecars(self, observation: Observation) -> bool:
+        """From now on, also read the sidecars of servers that lost their data. Return whether that adds one.
+
+        Such a server has no record that names its sidecar, which may have survived and still be acknowledging.
+        """
+        known = len(self._former_sidecar_ports)
+        for member in observation.term.members if observation.term else ():
+            state = observation.states.get(member.name)
+            if member.sidecar_port and state and state.own_entry is None and state.sidecar is None:
+                self._former_sidecar_ports[member.name] = member.sidecar_port
+        return len(self._former_sidecar_ports) > known
+
     def read(self, name: str, *, within: float) -> ServerState:
         """Read one member's state, with that of its sidecar witness.
 
@@ -83,7 +96,8 @@ class Members(Pool):
         entry = state.own_entry
         if not self._reads_witnesses or state.witness:
             return state
-        self._sidecar_ports[name] = self.member(name).sidecar_port or (entry.sidecar_port if entry else 0)
+        recorded = entry.sidecar_port if entry else self._former_sidecar_ports.get(name, 0)
+        self._sidecar_ports[name] = self.member(name).sidecar_port or recorded
         if not self._sidecar_ports[name]:
             return state
         asked_at = time.monotonic()
