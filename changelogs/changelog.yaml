@@ -183,11 +183,15 @@ releases:
         - manager - a replica whose applier is stopped is no longer shown as replicating without lag.
         - manager - the first poll could report members as unreachable whose login had not finished yet.
         - manager, witness, consistency and router roles - they create their group on hosts with ``USERGROUPS_ENAB no``.
+        - mysql_replication - a run that removed the sidecar witnesses missed one whose server had lost its data, and
+          that sidecar went on acknowledging.
         - mysql_replication - repair a schema ``lossless_ha`` that was dropped, emptied or replaced by the cluster's
           own dump, with a higher term, and resume appliers that a dump of all databases has stopped. The status names
           this damage.
         - rejoin - a server that had committed transactions without a GTID rejoined as healthy, and could be promoted
           or backed up. They are now errant, including those that are still in a replica's binlog at the update.
+        - rejoin - an old primary that crashed at the end of a switchover did not rejoin while the new primary needed its
+          acknowledgement, so writes waited for an operator.
         - server - a ``server_memory_fraction`` of 60 asked for 60 times the memory. It is refused; write ``0.6`` or
           ``60%``.
         - server - after a package such as ``libmariadb3`` had repointed ``my.cnf``, mysqld restarted writable and without

@@ -79,7 +79,7 @@ def judge_peers(
         return StillPrimary(None)  # it has no peers
     if term is not None and term.primary_uuid != own_uuid:
         primary = observation.by_uuid(term.primary_uuid)
-        if primary is not None and (primary.term == term or _is_committing(primary, term)):
+        if primary is not None and (primary.term == term or _is_committing(own_uuid, term, primary, observation)):
             doubt = _doubt(own_uuid, term, primary, observation)
             if not doubt:
                 return Replica(term, primary)
@@ -154,11 +154,21 @@ def _has_another_source(state: ServerState, term: TermRow) -> bool:
     return any(m.listens_at(*source) or source == (m.host, m.sidecar_port) for m in others)
 
 
-def _is_committing(primary: ServerState, record: TermRow) -> bool:
-    """Return whether the primary still waits for acknowledgements of this record, maybe from the rejoining server."""
-    own = primary.term
-    previous = own is not None and (own.term, own.revision + 1) == (record.term, record.revision)
-    return previous and primary.semi_sync.wait_sessions > 0
+def _is_committing(own_uuid: str, record: TermRow, primary: ServerState, observation: Observation) -> bool:
+    """Return whether the primary still waits for acknowledgements of this record, maybe from the rejoining server.
+
+    The first record of a term counts only if it lists the rejoining server, as after a switchover, and its other
+    replicas all show that the old primary has committed nothing since.
+    """
+    if not (primary.term and primary.is_next_record(record) and primary.semi_sync.wait_sessions):
+        return False
+    if primary.term.term == record.term:
+        return True
+    others = [observation.by_uuid(m.server_uuid) for m in record.acknowledgers if m.server_uuid != own_uuid]
+    return len(others) < record.n and all(
+        state and state.follows(primary.server_uuid) and not reattachment.of_other_primaries(state, record, primary)
+        for state in others
+    )
 
 
 def _doubt(own_uuid: str, term: TermRow, primary: ServerState, observation: Observation) -> str:

@@ -446,6 +446,11 @@ class ServerState:
         """Return this server's entry in the newest membership record that it has applied."""
         return self.term.entry(self.server_uuid) if self.term else None
 
+    def is_next_record(self, record: TermRow) -> bool:
+        """Return whether this server wrote the record as the successor of the newest one that it has committed."""
+        own = self.term
+        return own is not None and (record.primary_uuid, record.revision) == (self.server_uuid, own.revision + 1)
+
     @property
     def recorded_sidecar(self) -> Optional[ServerState]:
         """Return the sidecar witness if it is reachable and is the one in ``own_entry``. No other may acknowledge."""

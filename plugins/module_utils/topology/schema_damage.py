@@ -91,6 +91,8 @@ def of_record(observation: Observation, traces: Mapping[str, Traces]) -> str:
     if primary.term and not (primary.writable and semi.source_enabled):
         return ""  # a promotion looks the same
     if known and (semi.wait_sessions or primary.clock - known.written_at < _IN_TRANSIT):
+        if primary.is_next_record(known):
+            return ""  # its next record, which may be the first of its term, waits for acknowledgements
         known = None
     return describe_record(primary.name, primary.server_uuid, primary.term, known)
 

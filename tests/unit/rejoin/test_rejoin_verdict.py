@@ -26,6 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     frozen,
+    gtids,
     primary,
     receiver,
     replica,
@@ -48,6 +49,9 @@ def silent(number: int) -> NoAnswer:
 
 def peer(number: int, row: Optional[TermRow] = OLD, **changes: object) -> ServerState:
     return replica(row or OLD, number, term=row, **changes)
+
+
+FOLLOWING = peer(4, receiver=receiver(2))
 
 
 def verdict_of(*answers: Answer, waited: float = 10.0) -> Verdict:
@@ -83,6 +87,24 @@ def test_one_peer_with_a_newer_term_causes_a_wait_for_its_primary() -> None:
 
 def test_primary_without_its_membership_record_is_awaited() -> None:
     assert isinstance(verdict_of(peer(3, NEW), primary(OLD, 2)), PollAgain)
+
+
+@pytest.mark.parametrize(
+    ("record", "waiting", "fourth", "rejoins"),
+    [
+        pytest.param(NEW, 1, FOLLOWING, True, id="all others follow"),
+        pytest.param(NEW, 0, FOLLOWING, False, id="no commit waits"),
+        pytest.param(NEW, 1, silent(4), False, id="a replica is unreachable"),
+        pytest.param(NEW, 1, peer(4), False, id="a replica follows the old primary"),
+        pytest.param(NEW, 1, dataclasses.replace(FOLLOWING, executed=gtids("1:1-101")), False, id="a replica has more"),
+        pytest.param(dataclasses.replace(NEW, members=NEW.members[1:]), 1, FOLLOWING, False, id="not registered"),
+    ],
+)
+def test_old_primary_rejoins_a_successor_whose_first_record_waits_for_it(record, waiting, fourth, rejoins) -> None:
+    new = primary(OLD, 2)
+    new = dataclasses.replace(new, semi_sync=dataclasses.replace(new.semi_sync, wait_sessions=waiting))
+    found = verdict_of(new, peer(3, record, receiver=receiver(2)), fourth)
+    assert found == (Replica(record, new) if rejoins else PollAgain("the primary of term 2 is unreachable"))
 
 
 def test_still_primary_when_all_but_one_peer_agree_after_the_settle_time() -> None:

@@ -186,11 +186,20 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(1007886, id="only the manager is there to repair a sidecar that missed a failover"),
         pytest.param(4001072, id="a replica is re-pointed by one failover, and unreachable for the next"),
         pytest.param(8652, id="a failover elects the server to which a switchover has demoted the old primary"),
+        pytest.param(2000300, id="site removes the sidecars, and one of them has outlived its server's data"),
+        pytest.param(2000060, id="a server loses its data while site removes the sidecars"),
     ],
 )
 def test_rare_history(seed: int) -> None:
     ended = history.run(generate(seed))
     assert not ended.failure, ended.describe()
+
+
+def test_old_primary_that_crashed_during_a_switchover_rejoins_to_acknowledge_the_first_record() -> None:
+    ended = history.run(generate(2001191))
+    texts = [event.text for event in ended.events]
+    assert not ended.failure and "replicating from db3 as a semi-sync replica" in texts, ended.describe()
+    assert not any("writes_stalled" in text or "schema_damaged" in text for text in texts), ended.describe()
 
 
 def test_site_does_not_take_a_running_failover_for_a_damaged_schema() -> None:
