@@ -17,6 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effe
     StepExecutor,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import Pool, in_background
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import CloneLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
@@ -139,7 +140,7 @@ def test_failover_restarts_an_applier_that_a_dead_check_started_with_until(lossl
 def test_crashed_primary_waits_beyond_its_timeout_for_a_running_failover(lossless):
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
-    own = s1.uuid
+    own = s1.uuid()
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.entry (id INT PRIMARY KEY)")
     for replica in (s2, s3):
         replica.catches_up(s1)
@@ -155,3 +156,21 @@ def test_crashed_primary_waits_beyond_its_timeout_for_a_running_failover(lossles
         found = peers.ask(pool, own, PeerTimeouts(2, 1), print, cluster="scratch")
     assert isinstance(found, Replica) and time.monotonic() - began > 2
     assert failover.result(running)["new_primary"] == found.primary.name
+
+
+@pytest.mark.long
+def test_crashed_primary_rejoins_while_the_first_record_after_a_switchover_waits_for_it(lossless):
+    cluster, failover = lossless(3, k=2)
+    s1, s2, s3 = cluster.servers
+    own, successor = s1.uuid(), s2.uuid()
+    failover.start(fault="term:before", mode="planned", primary="s2").communicate(timeout=60)
+    s1.kill()
+    members = cluster.members([s2, s3])
+    with contextlib.closing(Members(members, cluster.login)) as pool:
+        record = schema.revised(pool.observe().term, term=2, primary_uuid=successor)
+        with contextlib.closing(Pool(members, cluster.login)) as switchover:
+            in_background(lambda: schema.write_term(switchover.session("s2"), record, within=30))
+            eventually(lambda: pool.observe().term.term == 2)
+            found = peers.ask(pool, own, PeerTimeouts(2, 1), print)
+    assert isinstance(found, Replica), found
+    assert (found.term.term, found.primary.name, found.primary.term.term) == (2, "s2", 1)
