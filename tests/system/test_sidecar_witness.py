@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A sidecar misses a failover. That takes five servers with k=2: LAB_DB_HOSTS=5."""
+"""Sidecars that are left behind. To miss a failover takes five servers with k=2: LAB_DB_HOSTS=5."""
 
 from __future__ import annotations
 
 import contextlib
 import subprocess
+import time
 
 import pytest
 
@@ -14,9 +15,11 @@ from drills.unattended.judge import rows
 from drills.witness.cases import HEALTHY_WITHIN
 from drills.witness.run import LOAD
 from drills.witness.stage import Options, Stage
-from harness import witnesses
+from harness import keeper, witnesses
 from harness.cluster import Cluster
 from harness.hosts import KILLED
+from harness.playbooks import Playbooks
+from harness.servers import DATA
 from harness.writer import Writer
 from lab.config import CHECKOUT, load
 
@@ -59,3 +62,16 @@ def test_manager_archives_the_errant_transactions_of_a_sidecar(tmp_path):
             stage.wait_until_healthy(HEALTHY_WITHIN)
         assert stage.run(late, "find", f"{witnesses.DIRECTORY}/archive", "-type", "f")
         assert rows(check_ledger(cluster.access, stage.primary, writer))["holds"]
+
+
+def test_site_removes_a_sidecar_that_has_outlived_the_data_of_its_server(tmp_path):
+    subprocess.run(["make", "managed"], cwd=CHECKOUT, check=True)
+    with witnesses.deployed(Cluster.open(), witnesses.SIDECAR, tmp_path) as (cluster, playbooks):
+        stage = Stage(cluster, Writer(cluster.access, tmp_path), playbooks, witnesses.SIDECAR, Options(0, 0, ""))
+        emptied, began = stage.databases[0], time.time()
+        stage.run(emptied, "sh", "-c", f"systemctl stop mysql && find {DATA} -mindepth 1 -delete")
+        Playbooks(tmp_path, None, mysql_ha_manager_hosts="mysql_control").run("site")
+        journal = keeper.lines(stage.run(stage.first.name, *keeper.command(began)))
+        assert not [line.text for line in journal if "is not a registered semi-sync replica" in line.text]
+        record = Cluster.open().observe()[1].term
+        assert emptied in [member.name for member in record.acknowledgers] and not record.has_witnesses
