@@ -20,6 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repositor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause, entry
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_time import replace_time
 
 from drills.errors import DrillError
 from drills.week import growth, jobs, judge, old_records, run, samples, schedule, stage
@@ -272,7 +273,7 @@ def test_whole_run_on_mocks_writes_its_report(lab, tmp_path, monkeypatch):
     monkeypatch.setattr(schedule, "draw", lambda *_all: [schedule.Step("primary_crash", 0, 0, 0)])
     monkeypatch.setattr(samples, "take", lambda _cluster, at, faults: Sample(at, faults, {"manager": 7}, {}))
     monkeypatch.setattr(jobs, "read_backup_jobs", lambda *_all: ({}, []))
-    monkeypatch.setattr(time, "sleep", lambda _seconds: None)
+    replace_time(monkeypatch, sleep=lambda _seconds: None)
     assert run.run(lab.cluster, run.Options("week", 1, minutes=1)) == 1
     assert [each.split(":")[0] for each in json.loads((tmp_path / "report.json").read_text())["reasons"]] == [
         "week, jobs"

@@ -19,6 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy impor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress, Stage
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, StatementFailed
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_time import replace_time
 
 BEGUN = PreparedClone("db2", before="yesterday", held="00000001-0000-0000-0000-000000000000:1-5")
 EARLIER = Progress("Completed", "yesterday", "10.0.0.2:3306")
@@ -67,9 +68,7 @@ class ScriptedRecipient:
         self.now = 0.0
         self.session = Session()
         self.lines: list[str] = []
-        monkeypatch.setattr(clone.time, "monotonic", lambda: self.now)
-        monkeypatch.setattr(clone.time, "time", lambda: 1e9 + self.now)
-        monkeypatch.setattr(clone.time, "sleep", self.sleep)
+        replace_time(monkeypatch, monotonic=lambda: self.now, time=lambda: 1e9 + self.now, sleep=self.sleep)
         monkeypatch.setattr(clone, "read_progress", lambda session, within: self.next_response())
         monkeypatch.setattr(clone, "is_alive", lambda session, seen, within: alive)
 

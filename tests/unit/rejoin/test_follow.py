@@ -43,6 +43,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     SemiSync,
     ServerState,
 )
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_time import replace_time
 from ansible_collections.lossless.mysql_ha.tests.unit.rejoin.test_gate import config_values_
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     bare,
@@ -465,7 +466,7 @@ def test_operators_rejoin_waits_for_the_automatic_clone(scene, monkeypatch):
         self_clone.forget(scene.records)
 
     self_clone.write(scene.records, attempt)
-    monkeypatch.setattr(self_clone.time, "sleep", completes)
+    replace_time(monkeypatch, sleep=completes)
     for expected in (attempt, None):
         with self_clone.excluded(scene.records, uuid(1)) as cloned:
             assert cloned == expected

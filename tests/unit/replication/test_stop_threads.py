@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.lossless.mysql_ha.tests.unit.fake_time import replace_time
 
 sys.path.insert(0, str(Path(__file__).parent))
 
@@ -204,7 +205,7 @@ def test_poll_of_a_healthy_server_is_never_cut_short(monkeypatch: pytest.MonkeyP
     """That would lose the connection, and report the poll's error instead of what was waited for."""
     server = Server(2)
     now, looks = [0.0], []
-    monkeypatch.setattr(repoint.time, "sleep", lambda seconds: now.__setitem__(0, now[0] + seconds))
+    replace_time(monkeypatch, sleep=lambda seconds: now.__setitem__(0, now[0] + seconds))
     monkeypatch.setattr(repoint, "read_threads", lambda session, within: looks.append(within))
     for within in (0.3, 0.32, 0.349):
         repoint._wait(server, lambda threads: False, repoint.Deadline(within, lambda: now[0]))

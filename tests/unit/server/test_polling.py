@@ -8,10 +8,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import de
 
 
 @pytest.fixture
-def three_seconds(monkeypatch):
+def three_seconds():
     pauses = []
-    monkeypatch.setattr(deadline.time, "sleep", pauses.append)
-    return deadline.Deadline(3, lambda: sum(pauses))
+    return deadline.Deadline(3, lambda: sum(pauses), pauses.append)
 
 
 def test_polls_begin_at_once_and_continue_after_a_restart(three_seconds):
