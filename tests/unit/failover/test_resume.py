@@ -325,18 +325,22 @@ def test_later_run_cannot_prove_what_the_manager_saw_to_be_false(tmp_path: Path)
 @pytest.mark.parametrize("second_host", ["first", "other"])
 def test_repointed_replica_stays_registered_if_the_next_run_cannot_reach_it(tmp_path: Path, second_host: str) -> None:
     # These servers have no keepers, so after some steps only the journal can supply the proof.
-    request, repointed = Request(EMERGENCY, accept_data_loss="dba"), 0
+    request, repointed, refusals = Request(EMERGENCY, accept_data_loss="dba"), 0, set()
     for place in range(boundaries(lambda: after_crash(6, 2), Request(EMERGENCY), tmp_path / "count")):
         cluster, directory = after_crash(6, 2), tmp_path / str(place)
         with pytest.raises(Killed):
             run(cluster, Request(EMERGENCY), directory / "first", kill_at=place)
         cluster.servers["db6"].reachable = False
-        with contextlib.suppress(Refused):
+        try:
             primary = cluster.servers[run(cluster, request, directory / second_host).new_primary]
-            if cluster.servers["db6"].source == primary.name:
-                assert "db6" in [member.name for member in cluster.term_of(primary).acknowledgers], place
-                repointed += 1
+        except Refused as refused:
+            refusals.add(refused.code)
+            continue
+        if cluster.servers["db6"].source == primary.name:
+            assert "db6" in [member.name for member in cluster.term_of(primary).acknowledgers], place
+            repointed += 1
     assert repointed > 5
+    assert refusals <= {"primary_alive"}  # the killed run had already promoted a server
 
 
 def test_resumed_run_leaves_out_a_replica_that_no_run_has_reached(tmp_path: Path) -> None:
