@@ -3,6 +3,7 @@
 
 import logging
 import os
+import re
 import threading
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.files import relay_log_report
@@ -40,7 +41,11 @@ def test_log_that_is_not_read_blocks_nothing_and_counts_what_it_drops():
     for _line in range(10):
         handler.emit(logging.makeLogRecord({"msg": "x" * 2_000_000}))
     with open(reader) as log, open(writer, "w"):
-        log.readline(), log.readline()
+        first = [log.readline(), log.readline()]
         handler.emit(logging.makeLogRecord({"msg": "last"}))
-        assert "lines were dropped" in list(iter(log.readline, "last\n"))[-1]
+        lines = [*first, *iter(log.readline, "last\n")]
         handler.finish()
+    # The queue has room again whenever the thread takes a line, so the count may come in several parts.
+    dropped = [int(found[1]) for line in lines if (found := re.match(r"<4>(\d+) lines were dropped", line))]
+    written = lines.count("x" * 2_000_000 + "\n")
+    assert 3 <= written <= 4 and written + sum(dropped) == 10
