@@ -185,6 +185,8 @@ releases:
         - manager, witness, consistency and router roles - they create their group on hosts with ``USERGROUPS_ENAB no``.
         - mysql_replication - a run that removed the sidecar witnesses missed one whose server had lost its data, and
           that sidecar went on acknowledging.
+        - A sidecar witness that was down while its server became a read replica acknowledged again when it returned. A
+          witness now reads the membership record before it reconnects.
         - mysql_replication - repair a schema ``lossless_ha`` that was dropped, emptied or replaced by the cluster's
           own dump, with a higher term, and resume appliers that a dump of all databases has stopped. The status names
           this damage.

@@ -75,3 +75,25 @@ def test_site_removes_a_sidecar_that_has_outlived_the_data_of_its_server(tmp_pat
         assert not [line.text for line in journal if "is not a registered semi-sync replica" in line.text]
         record = Cluster.open().observe()[1].term
         assert emptied in [member.name for member in record.acknowledgers] and not record.has_witnesses
+
+
+def test_sidecar_that_was_cut_off_while_its_server_became_a_read_replica_does_not_acknowledge(tmp_path):
+    subprocess.run(["make", "managed"], cwd=CHECKOUT, check=True)
+    with witnesses.deployed(Cluster.open(), witnesses.SIDECAR, tmp_path) as (cluster, playbooks):
+        stage = Stage(cluster, Writer(cluster.access, tmp_path), playbooks, witnesses.SIDECAR, Options(0, 0, ""))
+        changed, began = stage.databases[0], time.time()
+        chain = "add chain inet sidecar out { type filter hook output priority 0; }"
+        rule = 'add rule inet sidecar out meta skuid "lossless-witness" oifname != "lo" drop'
+        stage.run(changed, "nft", f"add table inet sidecar; {chain}; {rule}")
+        try:
+            playbooks.run("site", mysql_ha_acknowledges=f"{{{{ inventory_hostname != '{changed}' }}}}")
+        finally:
+            stage.run(changed, "nft", "delete table inet sidecar")
+
+        def sidecar_log():
+            return stage.run(changed, "journalctl", "--unit", witnesses.UNIT, "--since", f"@{int(began)}")
+
+        assert "no longer registers" in eventually(sidecar_log, lambda log: "no longer registers" in log, 60)
+        journal = keeper.lines(stage.run(stage.first.name, *keeper.command(began)))
+        assert not [line.text for line in journal if "is not a registered semi-sync replica" in line.text]
+        assert [member.name for member in Cluster.open().observe()[1].term.read_replicas] == [changed]

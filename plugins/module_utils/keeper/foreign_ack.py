@@ -52,7 +52,7 @@ class AcknowledgerGuard:
         if record is None or record.revision != revision:
             scan = dump_threads.IDENTIFY  # A new record comes with other threads, and more are still connecting.
             terms, *results = session.batch([(schema.SELECT_TERM, ()), *scan], within=within)
-            record = _parse_term(terms)
+            record = schema.valid_term(terms)
         else:
             scan = SURVEY
             results = session.batch(scan, within=within)
@@ -109,14 +109,7 @@ class AcknowledgerGuard:
 
 
 def _read_term(session: Session, within: float) -> Optional[TermRow]:
-    return _parse_term(session.query(schema.SELECT_TERM, within=within))
-
-
-def _parse_term(rows: Sequence[Row]) -> Optional[TermRow]:
-    try:
-        return schema.term_from_row(rows[0]) if rows else None
-    except (KeyError, TypeError, ValueError):
-        return None  # edited manually; ``fencing`` reports that
+    return schema.valid_term(session.query(schema.SELECT_TERM, within=within))
 
 
 def _end(session: Session, connection: int, within: float) -> str:

@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Iterable, Optional
 
-from .state import TermRow
+from .state import Member, TermRow
 
 FOREIGN = 1000
 """Added to a heartbeat's ``clients`` while a foreign session may acknowledge. That exceeds any n, so the proof of every
@@ -55,8 +55,24 @@ def classify(term: Optional[TermRow], dumps: Iterable[DumpThread]) -> Acknowledg
     acknowledging = [each for each in dumps if each.acknowledges]
     if term is None or not term.k:
         return Acknowledgers(len(acknowledging), len(acknowledging))
-    names = {uuid.lower(): m.name for m in term.acknowledgers for uuid in (m.server_uuid, m.sidecar_uuid) if uuid}
+    names = _names_by_uuid(term.acknowledgers)
     # The copy of a member's host states the same UUID, and counts as one more.
     members = {(names[each.uuid], each.host) for each in acknowledging if each.uuid in names}
     foreign = tuple(each for each in acknowledging if each.uuid not in names)
     return Acknowledgers(len(acknowledging), len(members), foreign)
+
+
+def is_deregistered(uuid: str, term: Optional[TermRow], source_uuid: str, last_commit: float) -> bool:
+    """Return whether the membership record on a witness's source forbids that witness to acknowledge.
+
+    :param last_commit: the commit time of the witness's last transaction. An older record says nothing: a loaded dump
+        may have brought it back, and its repair needs the witness's acknowledgement.
+    """
+    if term is None or term.written_at <= last_commit or term.entry(source_uuid) is None:
+        return False
+    # A new primary shows its predecessor's record until its own is acknowledged, possibly by the predecessor's sidecar.
+    return uuid.lower() not in _names_by_uuid(term.acknowledgers if term.primary_uuid == source_uuid else term.members)
+
+
+def _names_by_uuid(members: Iterable[Member]) -> dict[str, str]:
+    return {uuid.lower(): m.name for m in members for uuid in (m.server_uuid, m.sidecar_uuid) if uuid}

@@ -188,6 +188,14 @@ def term_from_row(row: Mapping[str, Any]) -> TermRow:
     )
 
 
+def valid_term(rows: Sequence[Mapping[str, Any]]) -> Optional[TermRow]:
+    """Parse the result of ``SELECT_TERM``. Return None without a row, or for one that a manual edit has made invalid."""
+    try:
+        return term_from_row(rows[0]) if rows else None
+    except (KeyError, TypeError, ValueError):
+        return None
+
+
 def heartbeat_from_row(row: Mapping[str, Any]) -> Heartbeat:
     """Parse a row of ``SELECT_HEARTBEATS``."""
     return Heartbeat(

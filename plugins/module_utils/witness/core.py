@@ -75,7 +75,7 @@ class Witness:
     def resume(self) -> None:
         """Start the receiver again after a restart, unless it was stopped."""
         if self.orders.source and stored.is_running(self.config.directory):
-            self.start()
+            self.start(ordered=False)
 
     def close(self) -> None:
         """End the receiver without a freeze."""
@@ -176,7 +176,8 @@ class Witness:
             "receiver": source and {**dataclasses.asdict(progress), **_as_receiver(source)},
         }
 
-    def start(self) -> None:
+    def start(self, *, ordered: bool = True) -> None:
+        """Start the receiver. For ``ordered``, see ``Receiver``."""
         with self._command():
             source = self.orders.source
             if source is None:
@@ -189,7 +190,14 @@ class Witness:
             progress.state, progress.error_number, progress.error = CONNECTING, 0, ""
             progress.semi_sync = self.orders.acknowledge
             self._receiver = Receiver(
-                self.config, self.orders.server_uuid, source, self.tail, progress, self._found, self._heard
+                self.config,
+                self.orders.server_uuid,
+                source,
+                self.tail,
+                progress,
+                self._found,
+                self._heard,
+                ordered=ordered,
             )
             self._receiver.start()
 

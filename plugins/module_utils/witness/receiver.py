@@ -17,6 +17,7 @@ from ..binlog import stream_protocol as protocol
 from ..binlog.stream_relay import RelayCopier
 from ..errors import HaError
 from ..mysql_errors import ER
+from ..server import acknowledgers, schema
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import CONNECTING, OFF, ON, WITNESS_FULL
 from ..services.service_log import INFO, WARNING, log
@@ -26,6 +27,7 @@ from .orders import Source, set_running
 from .tail import Tail
 
 CONNECT_TIMEOUT = 4.0
+_RECORD_TIMEOUT = 2.0
 SILENCE = 8.0
 """Seconds without data after which the source counts as gone: the highest replica_net_timeout that a lease allows."""
 DISK_ERROR, SOURCE_REFUSED, LOST = ER.ERROR_ON_WRITE, ER.SOURCE_FATAL_ERROR_READING_BINLOG, ER.SERVER_LOST
@@ -135,11 +137,15 @@ class Receiver(threading.Thread):
         progress: Progress,
         found: Callable[[Source, str], None],
         heard: Callable[[], None] = lambda: None,
+        *,
+        ordered: bool = True,
     ) -> None:
         """Create the thread without starting it.
 
         :param found: called with the source, its UUID filled in, and its version, before anything is requested.
         :param heard: called after the acknowledgements, whenever the progress has changed.
+        :param ordered: a command starts it, and not a restart of the witness. The command's sender knows whether the
+            witness is registered, so the first attempt to connect does not check that.
         """
         super().__init__(name="receiver", daemon=True)
         self._config = config
@@ -149,6 +155,7 @@ class Receiver(threading.Thread):
         self._progress = progress
         self._found = found
         self._heard = heard
+        self._ordered = ordered
         self._stopped = threading.Event()
         self._streaming = threading.Lock()
         self._socket: Optional[socket.socket] = None
@@ -179,6 +186,7 @@ class Receiver(threading.Thread):
                         last = failure
                         return
                     self._report(failure)
+                self._ordered = False
         finally:
             self._report(last)
 
@@ -246,7 +254,30 @@ class Receiver(threading.Thread):
                 raise _Failure(SOURCE_REFUSED, message, fatal=True)
             if semi_sync and not row["semi_sync"]:
                 raise _Failure(LOST, f"{source.host} does not have the semi-sync source plugin")
+            if semi_sync and not self._ordered and self._is_deregistered(row["uuid"]):
+                message = f"the membership record on {source.host} no longer registers this witness"
+                raise _Failure(ER.ACCOUNT_HAS_BEEN_LOCKED, message)
             return session.take_socket(), dataclasses.replace(source, uuid=row["uuid"]), row["version"]
+
+    def _is_deregistered(self, source_uuid: str) -> bool:
+        """Return whether the witness was deregistered while it was not connected.
+
+        A locked account does not suffice: a sidecar shares it with its server, which may go on as a read replica.
+        If the record cannot be read, the answer is no. Commits may be waiting, and the primary's keeper checks too.
+        """
+        source, login, within = self._source, self._config.login, _RECORD_TIMEOUT
+        try:
+            session = Session.connect(
+                source.host, source.host, source.port, login, within=within, program=f"{PROGRAM} witness"
+            )
+            with contextlib.closing(session):
+                term = schema.valid_term(session.query(schema.SELECT_TERM, within=within))
+        except HaError as error:
+            log(WARNING, f"connecting without checking the membership record: {error.message}")
+            return False
+        last = self._tail.last
+        last_commit = max(last[1] if last else 0.0, self._progress.last_queued_committed_at)
+        return acknowledgers.is_deregistered(self._server_uuid, term, source_uuid, last_commit)
 
     def _stream(self, connection: socket.socket) -> None:
         tail, progress = self._tail, self._progress

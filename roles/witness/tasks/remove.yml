@@ -8,6 +8,16 @@
   failed_when: false
   check_mode: false
 
+- name: Remove | Warn about a sidecar that was not released
+  ansible.builtin.debug:
+    msg: >-
+      WARNING: the sidecar witness on {{ inventory_hostname }} stays installed, because it still has a source. Run site
+      again when it is up and its server is in service. If its log says that the membership record no longer registers
+      it, nothing needs it: systemctl disable --now {{ __witness_unit }}
+  when:
+    - __witness_source.rc == 0
+    - not ansible_check_mode
+
 - name: Remove | Remove the service
   when: __witness_source.rc == 1
   block:

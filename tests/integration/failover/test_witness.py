@@ -158,6 +158,44 @@ def test_catch_up_with_any_binlog_format_outlasts_the_replica_net_timeout(witnes
     assert (done.get("zero_loss"), s2.sql(SUMMARY)) == ("proven", rows), done.get("msg")
 
 
+def dump_users(server):
+    return {
+        row["USER"]
+        for row in server.sql("SELECT USER FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'")
+    }
+
+
+@pytest.mark.long
+def test_witness_that_was_deregistered_while_it_was_down_does_not_acknowledge(witnessed):
+    cluster, _failover, witness = witnessed()
+    primary, account = cluster.servers[0], witness.state().receiver.user
+    witness.kill()
+    cluster.converge(members=cluster.members(), lists_witnesses=True)
+    # The account of a sidecar is unlocked again for its server.
+    primary.sql(f"ALTER USER '{account}'@'%' ACCOUNT UNLOCK")
+    witness.start()
+    eventually(lambda: witness.state().receiver.state == ON or witness.state().receiver.error)
+    assert "no longer registers this witness" in witness.state().receiver.error
+    assert account not in dump_users(primary)
+
+    cluster.converge(members=(*cluster.members(), witness.member), lists_witnesses=True)
+    cluster.servers[1].sql("STOP REPLICA IO_THREAD")
+    primary.sql("INSERT INTO app.t VALUES (1, 'acknowledged by the witness')")
+    assert executed(primary) <= witness.state().received
+
+
+@pytest.mark.long
+def test_witness_reconnects_to_a_primary_whose_record_has_gone_back(witnessed):
+    cluster, _failover, witness = witnessed()
+    primary = cluster.servers[0]
+    primary.sql("DELETE FROM lossless_ha.term WHERE members LIKE '%witness%'")
+    eventually(lambda: executed(primary) <= witness.state().received)
+    witness.kill()
+    witness.start()
+    eventually(lambda: witness.state().receiver.state == ON)
+    assert witness.state().semi_sync.replica_active
+
+
 def test_failover_is_refused_while_the_witness_is_down(witnessed):
     cluster, failover, witness = witnessed()
     witness.kill()

@@ -16,6 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.acknowled
     FOREIGN,
     DumpThread,
     classify,
+    is_deregistered,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, TermRow
 
@@ -42,6 +43,23 @@ def test_second_session_counts_by_its_identity(second, clients):
     found = classify(TERM, [MEMBER, dataclasses.replace(MEMBER, id=2, **second)])
     assert found.correct(found.threads) == clients
     assert found.correct(found.threads + 1) == clients + 1
+
+
+@pytest.mark.parametrize(
+    ("uuid", "source", "last_commit", "expected"),
+    [
+        pytest.param("s", "a", 9, False, id="registered sidecar"),
+        pytest.param("c", "a", 9, True, id="listed, but not registered"),
+        pytest.param("x", "a", 9, True, id="not listed"),
+        pytest.param("x", "a", 11, False, id="the record has gone back"),
+        pytest.param("a", "c", 9, False, id="the successor's first record waits"),
+        pytest.param("x", "c", 9, True, id="not listed, and the source may become the primary"),
+        pytest.param("x", "y", 9, False, id="the record of another cluster"),
+    ],
+)
+def test_which_witness_may_reconnect(uuid, source, last_commit, expected):
+    assert is_deregistered(uuid, dataclasses.replace(TERM, written_at=10), source, last_commit) == expected
+    assert not is_deregistered(uuid, None, source, last_commit)
 
 
 def test_socket_is_not_closed_under_the_ack_receiver():

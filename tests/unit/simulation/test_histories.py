@@ -188,6 +188,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(8652, id="a failover elects the server to which a switchover has demoted the old primary"),
         pytest.param(2000300, id="site removes the sidecars, and one of them has outlived its server's data"),
         pytest.param(2000060, id="a server loses its data while site removes the sidecars"),
+        pytest.param(1008607, id="a server becomes a read replica while its sidecar is down"),
     ],
 )
 def test_rare_history(seed: int) -> None:

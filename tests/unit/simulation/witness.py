@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema, witness
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import acknowledgers, schema, witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, TermRow
 
@@ -33,7 +33,7 @@ class Witness(Server):
         self.beside = beside
         self.key = f"{name}+" if beside else name
         self.uuid = f"{self.uuid[:-1]}1" if beside else self.uuid
-        self.running = False
+        self.running = self.ordered = False
 
     def stop(self, *, cleanly: bool) -> None:
         self.status, self.boots = DOWN, self.boots + 1
@@ -47,11 +47,16 @@ class Witness(Server):
         if self.status == DOWN:
             self.status = RUNNING
             if self.running:
-                self._start_receiver()
+                self._start_receiver(ordered=False)
             self.running = False
 
-    def _start_receiver(self) -> None:
+    def is_deregistered_on(self, source: Server) -> bool:
+        last = self.channel.last_queued
+        return acknowledgers.is_deregistered(self.uuid, source.data.term, source.uuid, last.written_at if last else 0.0)
+
+    def _start_receiver(self, *, ordered: bool = True) -> None:
         if self.channel.receiver == OFF:
+            self.ordered = ordered
             self.channel.receiver, self.channel.receiver_error, self.channel.retry_at = CONNECTING, (0, ""), 0.0
             self.channel.semi_sync = self.replica_enabled
 

@@ -187,12 +187,17 @@ class World:
     def _connect(self, replica: Server, channel: Channel) -> None:
         source, user = self.source_of(channel), channel.options["SOURCE_USER"]
         channel.retry_at = self.scheduler.now + CONNECT_RETRY
+        checks_record = isinstance(replica, Witness) and channel.semi_sync and not replica.ordered
+        if isinstance(replica, Witness):
+            replica.ordered = False
         if not self.answers(replica.name, source):
             channel.receiver_error = (2003, "Can't connect to MySQL server")
         elif source.offline:
             channel.receiver_error = (3032, "The server is currently in offline mode")
         elif user in source.data.locked and not source.is_witness:
             channel.receiver_error = (3118, "Account is locked")
+        elif checks_record and replica.is_deregistered_on(source):
+            channel.receiver_error = (3118, "the membership record no longer registers this witness")
         else:
             channel.source_uuid = source.uuid
             channel.semi_sync = channel.semi_sync or (replica.replica_enabled and not replica.is_witness)
