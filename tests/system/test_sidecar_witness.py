@@ -94,6 +94,9 @@ def test_sidecar_that_was_cut_off_while_its_server_became_a_read_replica_does_no
             return stage.run(changed, "journalctl", "--unit", witnesses.UNIT, "--since", f"@{int(began)}")
 
         assert "no longer registers" in eventually(sidecar_log, lambda log: "no longer registers" in log, 60)
+        assert [member.name for member in cluster.observe()[1].term.read_replicas] == [changed]
+
+        playbooks.run("site")
+        assert cluster.observe()[0].states[changed].semi_sync.by_sidecar
         journal = keeper.lines(stage.run(stage.first.name, *keeper.command(began)))
         assert not [line.text for line in journal if "is not a registered semi-sync replica" in line.text]
-        assert [member.name for member in Cluster.open().observe()[1].term.read_replicas] == [changed]
