@@ -189,7 +189,7 @@ def term_from_row(row: Mapping[str, Any]) -> TermRow:
 
 
 def valid_term(rows: Sequence[Mapping[str, Any]]) -> Optional[TermRow]:
-    """Parse the result of ``SELECT_TERM``. Return None without a row, or for one that a manual edit has made invalid."""
+    """Parse the result of ``SELECT_TERM``. Return None without a row, or if a manual edit has made it invalid."""
     try:
         return term_from_row(rows[0]) if rows else None
     except (KeyError, TypeError, ValueError):
