@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.source import Connection
@@ -89,6 +90,7 @@ def executed(server: scratch.Server) -> str:
     return str(server.value("@@GLOBAL.gtid_executed")).replace("\n", "")
 
 
+@pytest.mark.long
 def test_archive_matches_source_after_network_faults_and_kills(lossless: Any, tmp_path: Path) -> None:
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)

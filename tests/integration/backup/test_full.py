@@ -378,6 +378,7 @@ def test_pitr_recovers_dropped_table(pitr_cluster: Cluster) -> None:
     assert removed["changed"] and not scratch.docker("exec", cluster.host, "ls", "/srv/restored").split()
 
 
+@pytest.mark.long
 def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     """It then replicates from the primary, and no member has served as clone donor."""
     cluster = pitr_cluster

@@ -42,7 +42,9 @@ def stand_still(cluster: Any, seconds: float = 5.0) -> None:
     eventually(lambda: float(s2.value(age)) > seconds)
 
 
-@pytest.mark.parametrize("out_of_band", [True, False], ids=["out-of-band heartbeat", "row only"])
+@pytest.mark.parametrize(
+    "out_of_band", [True, pytest.param(False, marks=pytest.mark.long)], ids=["out-of-band heartbeat", "row only"]
+)
 def test_crash_while_commits_are_blocked(lossless: Any, out_of_band: bool) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers

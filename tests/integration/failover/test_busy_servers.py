@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import pymysql
+import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.pool import in_background
 from waiting import eventually
 
@@ -49,6 +50,7 @@ def test_switchover_resolves_the_deadlock_of_a_row_lock_with_read_only(lossless)
     assert [each.value("(SELECT balance FROM app.account)") for each in (s1, s2)] == [0, 0]
 
 
+@pytest.mark.long
 def test_replicas_need_not_search_the_old_binlog_of_a_new_primary(lossless):
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers

@@ -67,6 +67,7 @@ def ended(failover: Any, run_id: str) -> bool:
     return bool(json.loads(last)["what"] == "end")
 
 
+@pytest.mark.long
 def test_manager_rolls_back_the_switchover_of_a_killed_module(journalled: Any, watch: Any) -> None:
     cluster, failover = journalled
     s1, s2, s3 = cluster.servers
@@ -91,7 +92,7 @@ def test_manager_completes_the_promotion_of_a_killed_module(journalled: Any, wat
     eventually(lambda: rows(s1) == rows(s2) == rows(s3) == [1, 2, 3])
 
 
-@pytest.mark.parametrize("point", ["freeze:after", "arm:after"])
+@pytest.mark.parametrize("point", ["freeze:after", pytest.param("arm:after", marks=pytest.mark.long)])
 def test_module_resumes_the_run_of_a_killed_manager(journalled: Any, tmp_path: Path, point: str) -> None:
     cluster, failover = journalled
     s1, s2, s3 = cluster.servers

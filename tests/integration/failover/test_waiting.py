@@ -28,6 +28,7 @@ def has(server: Any, gtids: str) -> bool:
     return bool(int(server.value(f"GTID_SUBSET('{gtids}', @@GLOBAL.gtid_executed)")))
 
 
+@pytest.mark.long
 def test_failover_waits_for_one_long_alter(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
@@ -53,8 +54,12 @@ def test_failover_waits_for_one_long_alter(lossless: Any) -> None:
     [
         (("FLUSH TABLES WITH READ LOCK",), "UPDATE app.entry SET a = a + 1"),
         (("START TRANSACTION", "SELECT * FROM app.entry"), "ALTER TABLE app.entry ADD COLUMN c INT"),
-        (("START TRANSACTION", "SELECT * FROM app.entry FOR SHARE"), "UPDATE app.entry SET a = a + 1"),
-        (("LOCK INSTANCE FOR BACKUP",), "ALTER TABLE app.entry ADD COLUMN c INT"),
+        pytest.param(
+            ("START TRANSACTION", "SELECT * FROM app.entry FOR SHARE"),
+            "UPDATE app.entry SET a = a + 1",
+            marks=pytest.mark.long,
+        ),
+        pytest.param(("LOCK INSTANCE FOR BACKUP",), "ALTER TABLE app.entry ADD COLUMN c INT", marks=pytest.mark.long),
     ],
     ids=["global read lock", "metadata lock", "row lock", "backup lock"],
 )

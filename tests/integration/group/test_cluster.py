@@ -133,6 +133,7 @@ def test_refused_migration_and_check_mode_change_nothing(before):
     assert [each.status("Rpl_semi_sync_replica_status") for each in before.servers[1:]] == ["ON", "ON"]
 
 
+@pytest.mark.long
 def test_migration_interrupted_after_each_kind_of_step_ends_as_one_group(before, monkeypatch):
     row, seen = before.write(before.servers[0]), set()
 

@@ -78,6 +78,7 @@ def fill(server: Any) -> None:
     docker("exec", server.container, "sh", "-c", f"cat /dev/zero >> {SMALL}/filler 2>/dev/null; true")
 
 
+@pytest.mark.long
 def test_replica_with_full_disk_blocks_failover(small_relay_disk: Any, tmp_path: Path) -> None:
     s1, _s2, s3 = small_relay_disk.servers
     with monitoring(small_relay_disk, tmp_path) as monitored:

@@ -199,7 +199,7 @@ def expired(servers: Any, duty: str) -> list[tuple[Any, ...]]:
     return [tuple(server.sql(asked)[0].values()) for server in servers]
 
 
-@pytest.mark.parametrize("by_hand", ["N", "Y"])
+@pytest.mark.parametrize("by_hand", ["N", pytest.param("Y", marks=pytest.mark.long)])
 def test_expired_replication_accounts_are_restored_without_blocking(lossless: Any, servers: Any, by_hand: str) -> None:
     primary, *replicas = servers
     play(call(primary, "monitor", password=PASSWORD))

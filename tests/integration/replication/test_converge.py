@@ -332,6 +332,7 @@ def test_the_cluster_grows_and_shrinks_under_writes(fresh: Any) -> None:
     assert set(writer.acknowledged) <= {row["id"] for row in s3.sql("SELECT id FROM app.t")}
 
 
+@pytest.mark.long
 def test_dead_replica_is_deregistered_unless_k_equals_n(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers

@@ -115,6 +115,7 @@ def test_failed_cutover_gives_the_writes_back(setup, monkeypatch, point):
     assert setup.refused(run.cut_over, "injected").message == point
 
 
+@pytest.mark.long
 def test_source_takes_writes_again_if_the_first_primary_dies(setup, monkeypatch):
     monkeypatch.setattr(cutover, "reach", lambda point: point == "migration:detached" and setup.servers[0].kill())
     with pytest.raises(HaError):
