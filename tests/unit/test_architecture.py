@@ -184,7 +184,6 @@ MAY_SLEEP = {
     ("plugins/module_utils/drain/primary.py", "__init__"): "the sessions of single requests to end",
     ("plugins/module_utils/drain/primary.py", "_end_sessions"): "transactions to advance",
     ("plugins/module_utils/keeper/drain_replica.py", "_run"): "the load balancers' health checks",
-    ("plugins/module_utils/keeper/waiting_clients.py", "_forward"): "an IPv6 route on another host",
     ("plugins/module_utils/failover/effects.py", "pause"): "a keeper's reply",
     ("plugins/module_utils/keeper/heartbeat.py", "run"): "the next poll of the local server",
     ("plugins/module_utils/server/deadline.py", "__init__"): "anything: use Deadline",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Look up and renew a VIP through rtnetlink(7). Both follow each heartbeat, and running ``ip`` for them is costly.
+"""Look up and renew a VIP, and wait for its route, through rtnetlink(7). ``ip`` is too costly for each heartbeat.
 
 The functions raise ``OSError``.
 """
@@ -7,17 +7,21 @@ The functions raise ``OSError``.
 from __future__ import annotations
 
 import os
+import select
 import socket
 import struct
+import time
 from typing import Iterator
 
 from .address import Vip
 
 _HEADER, _IFADDRMSG, _ATTRIBUTE = struct.Struct("=IHHII"), struct.Struct("=BBBBI"), struct.Struct("=HH")
-_NLMSG_ERROR, _NLMSG_DONE, _RTM_NEWADDR, _RTM_GETADDR = 2, 3, 20, 22
+_RTMSG = struct.Struct("=BBBBBBBBI")
+_NLMSG_ERROR, _NLMSG_DONE, _RTM_NEWADDR, _RTM_GETADDR, _RTM_GETROUTE = 2, 3, 20, 22, 26
 _REQUEST, _ACK, _DUMP_INTERRUPTED, _REPLACE, _DUMP, _CREATE = 0x1, 0x4, 0x10, 0x100, 0x300, 0x400
 _IFA_ADDRESS, _IFA_LOCAL, _IFA_CACHEINFO = 1, 2, 6
 _IFA_F_NODAD = 0x2
+_RTA_DST, _RTN_LOCAL, _RTMGRP_IPV6_ROUTE = 1, 2, 0x400
 _TIMEOUT = 0.5
 
 
@@ -40,6 +44,33 @@ def is_assigned(vip: Vip) -> bool:
             if values.get(_IFA_LOCAL, values.get(_IFA_ADDRESS)) == vip.address.packed:
                 return True
     return False
+
+
+def wait_for_route(vip: Vip, within: float) -> None:
+    """Wait until this host accepts packets for an assigned VIP, or until the time is up.
+
+    Even with ``nodad``, Linux adds the local route of an IPv6 address in the background. IPv4 has no such delay.
+    """
+    if vip.address.version == 4:
+        return
+    until = time.monotonic() + within
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as changes:
+        changes.bind((0, _RTMGRP_IPV6_ROUTE))
+        while not _has_local_route(vip):
+            left = until - time.monotonic()
+            if left <= 0 or not select.select([changes], [], [], left)[0]:
+                return
+            changes.recv(1 << 16)
+
+
+def _has_local_route(vip: Vip) -> bool:
+    packed = vip.address.packed
+    body = _RTMSG.pack(_family(vip), vip.address.max_prefixlen, 0, 0, 0, 0, 0, 0, 0)
+    try:
+        routes = _request(_RTM_GETROUTE, _ACK, body + _ATTRIBUTE.pack(_ATTRIBUTE.size + len(packed), _RTA_DST) + packed)
+    except OSError:  # no route, or one that rejects
+        return False
+    return any(_RTMSG.unpack_from(route)[7] == _RTN_LOCAL for route in routes)
 
 
 def _family(vip: Vip) -> int:

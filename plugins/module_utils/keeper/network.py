@@ -14,6 +14,7 @@ from .address import Vip
 from .waiting_clients import WaitingClients
 
 _REMOVAL_SECONDS = 0.3
+_ROUTE_WITHIN = 0.1
 _SUSPENDED_LIFETIME = 2
 """Seconds. A suspended VIP must outlast ``Timing.suspension``, or no reset could be sent from it."""
 
@@ -109,6 +110,9 @@ class LazyLink:
         self._use(neighbour.NeighbourSocket.probe)
 
     def announce(self) -> None:
+        """Announce the VIP once it is reachable: the old holder then forwards its waiting clients, and only once."""
+        with contextlib.suppress(OSError):
+            netlink.wait_for_route(self._vip, _ROUTE_WITHIN)
         self._use(neighbour.NeighbourSocket.announce)
 
     def claims(self) -> tuple[str, ...]:

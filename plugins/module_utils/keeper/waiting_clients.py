@@ -23,9 +23,6 @@ from .neighbour import NeighbourSocket, open_packet_socket
 WAIT_SECONDS = 15.0
 _AFTER_ANNOUNCEMENT = 0.2
 """Seconds for which SYNs are still forwarded. A client that sends one later has missed the announcement."""
-_IPV6_ROUTE_DELAY = 0.05
-"""Seconds for the new holder's kernel to accept packets. Even with ``nodad``, it adds the route of an IPv6 address in
-the background, possibly some milliseconds after the announcement."""
 _MAX_AGE = 4.0
 _MAX_FRAMES = 4096
 
@@ -78,10 +75,7 @@ class WaitingClients:
                     return "".join(holders[-1:]), [frame for at, frame in kept if now - at <= _MAX_AGE]
 
     def _forward(self, syns: socket.socket, link: NeighbourSocket, collected: tuple[str, list[bytes]]) -> None:
-        holder, pending = collected
-        if holder and self._vip.address.version == 6:
-            time.sleep(_IPV6_ROUTE_DELAY)
-        until = time.monotonic() + _AFTER_ANNOUNCEMENT
+        (holder, pending), until = collected, time.monotonic() + _AFTER_ANNOUNCEMENT
         while holder:
             header = frames.mac_bytes(holder) + frames.mac_bytes(link.mac)
             for frame in pending:

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 
-from .scratch import eventually
+from .scratch import PACKAGE, PYTHON, V6, eventually
 from .test_keeper import BOUND, both, measured
 from .test_write_port import RESET, connect, query
 
@@ -83,3 +83,27 @@ def test_a_new_connection_to_a_vip_without_a_holder_is_forwarded_to_the_next(sit
         served = pool.map(lambda vip: query(connect(vip, 3306)), site.vips)
         site.promote(db2)
         assert list(served) == ["db2", "db2"]
+
+
+ANNOUNCE = f"""
+import ipaddress, selectors, sys
+from {PACKAGE} import address, network
+vip = address.Vip(ipaddress.ip_address(sys.argv[1]), 128, "eth0")
+def is_local():
+    return bool(address.run_ip(["-6", "route", "show", "table", "local", str(vip)]))
+link = network.LazyLink(vip, selectors.DefaultSelector())
+link.announce()  # Without a route, the wait ends at its limit.
+network._ROUTE_WITHIN = 20
+address.run_ip(["addr", "add", vip.cidr, "dev", "eth0"])  # Duplicate address detection delays the route by a second.
+print(is_local())
+link.announce()
+print(is_local())
+"""
+
+
+def test_an_ipv6_vip_is_announced_only_when_the_kernel_accepts_its_packets(built):
+    host, vip = built.databases[2], str(V6[102])
+    try:
+        assert host.run(*PYTHON, "-c", ANNOUNCE, vip).split() == ["False", "True"]
+    finally:
+        host.run("ip", "addr", "flush", "dev", "eth0", "to", vip)
