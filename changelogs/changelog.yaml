@@ -134,6 +134,8 @@ releases:
           replicas. If the primary died then, the failover was refused with ``semi_sync_unobserved``.
         - On MySQL 8.4, a ``TIME`` of 32 hours or more inside a ``JSON`` value stopped a table recovery, and an export shortened
           it.
+        - On MySQL 8.0 and 8.4, a restore with ``mysql_ha_restore_replay=mysqlbinlog`` that ended with a ``CREATE TABLE ...
+          SELECT`` succeeded without that table. It now fails, and names the default replay, which was not affected.
         - The memory of a keeper rose by several MiB over many changes of primary.
         - With PyMySQL 1.0, as on Debian 12, the services kept the sockets of refused logins open until the next garbage
           collection.

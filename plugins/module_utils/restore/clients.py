@@ -16,6 +16,7 @@ from ..errors import HaError
 
 _MAX_ERROR_LINES = 5
 """Number of stderr lines included in an error."""
+_FIX = "Fix the error that the program reports, then restore again. Only the copy was modified."
 
 Stdio = Union[int, IO[bytes], None]
 
@@ -51,7 +52,7 @@ class Client:
         self._stderr.seek(0)
         return self._stderr.read().decode(errors="replace").splitlines()
 
-    def check(self) -> None:
+    def check(self, next_step: str = _FIX) -> None:
         """Check the exit status.
 
         :raises HaError: ``restore_program_failed``: the program exited with a nonzero status.
@@ -63,7 +64,7 @@ class Client:
                 "restore_program_failed",
                 f"{os.path.basename(self._path)} failed ({code}): {' '.join(stderr)}",
                 evidence={"program": self._path, "exit": code, "said": stderr},
-                next_step="Fix the error that the program reports, then restore again. Only the copy was modified.",
+                next_step=next_step,
             )
 
 

@@ -31,6 +31,10 @@ _ERRORS = (
     " WHERE LAST_ERROR_NUMBER <> 0"
 )
 _GTID_IN_MESSAGE = re.compile(r"transaction '([^']+)'")
+_USE_APPLIERS = (
+    "Restore again with mysql_ha_restore_replay=relay_logs, the default. On MySQL 8.0 and 8.4, mysqlbinlog cannot"
+    " replay CREATE TABLE ... SELECT on a copy."
+)
 _NO_SUCH_ZONE = "Unknown or incorrect time zone"
 _STATUS_TABLES = ("replication_applier_status_by_worker", "replication_applier_status_by_coordinator")
 
@@ -124,11 +128,18 @@ class Replay:
 
             def check() -> None:
                 reader.check()
-                writer.check()
+                writer.check(_USE_APPLIERS)
                 if writer.process.returncode == 0:
                     self._check_gtids()
 
             self._wait(check)
+            # Without a binlog, MySQL 8 records the GTID of a CREATE TABLE ... SELECT before it rolls that back.
+            try:
+                writer.process.wait(self._stall_timeout)
+            except subprocess.TimeoutExpired as error:
+                message = f"binlog replay stalled: mysql did not exit within {self._stall_timeout:.0f} s"
+                raise HaError("replay_failed", message, next_step=_USE_APPLIERS) from error
+            check()
         self._check_gtids()
 
     def _applied(self) -> GtidSet:
