@@ -119,7 +119,7 @@ def apply(data: str, held: GtidSet) -> GtidSet:
         repoint.stop_applier(session, within=_APPLIER_STOPS_WITHIN)
         session.execute("SET GLOBAL super_read_only = OFF", within=_WITHIN)
         try:
-            _replay(mysqlbinlog, base64.b64decode(data), mysql)
+            replay(mysqlbinlog, base64.b64decode(data), mysql)
         except HaError as error:
             raise _not_applied(error.message) from error
         finally:
@@ -130,15 +130,32 @@ def apply(data: str, held: GtidSet) -> GtidSet:
     return executed
 
 
-def _replay(mysqlbinlog: str, binlog: bytes, mysql: list[str]) -> None:
+def replay(mysqlbinlog: str, binlog: bytes, mysql: list[str]) -> None:
+    """Apply the binlog with these two programs.
+
+    :raises HaError: ``restore_program_failed``.
+    """
     with open(os.memfd_create("binlog"), "w+b") as file:  # the rows must not reach a disk in clear text
         file.write(binlog)
         file.seek(0)
         command = [mysqlbinlog, "--no-defaults", "--verify-binlog-checksum", "-"]
         with clients.running(command, file, subprocess.PIPE) as reader:
-            clients.feed(mysql, reader.process.stdout or ())
+            clients.feed(mysql, _without_event_headers(reader.process.stdout or ()))
             reader.process.wait()
             reader.check()
+
+
+def _without_event_headers(lines: Iterable[bytes]) -> Iterator[bytes]:
+    """Drop the comments that mysqlbinlog prints between statements, and keep those within one, such as a routine.
+
+    The client of MySQL 8 sends each as a statement, and the server refuses that during ``CREATE TABLE ... SELECT``.
+    """
+    after_statement = in_header = False
+    for line in lines:
+        in_header = line.startswith(b"#") if in_header else after_statement and line.startswith(b"# at ")
+        after_statement = line.endswith(b"/*!*/;\n")
+        if not in_header:
+            yield line
 
 
 def _not_applied(why: str) -> HaError:

@@ -27,6 +27,19 @@ UNRECORDED = "unrecorded"
 """A dump without a list of the prepared transactions, like those of earlier releases."""
 
 
+def restore(servers: Cluster, backup: str, **options: Any) -> dict[str, Any]:
+    script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('restore_copy.py')}"
+    inside = [f"--env=PYTHONPATH={ROOT}/build/collections", servers.host]
+    given = json.dumps({"into": COPY, "directory": REPOSITORY, "backup": backup, **options})
+    command = ["docker", "exec", "-i", *inside, "bash", "-c", script]
+    return dict(json.loads(subprocess.run(command, input=given, stdout=subprocess.PIPE, text=True, check=True).stdout))
+
+
+def on_copy(servers: Cluster, sql: str) -> list[str]:
+    client = ("mysql", f"--defaults-file={COPY}/login.cnf", "-BNe", sql)
+    return scratch.docker("exec", "--env=MYSQL_TEST_LOGIN_FILE=/dev/null", servers.host, *client).split()
+
+
 class History:
     """Prepares the transactions ``one``, ``undone`` and ``open``. ``finish`` ends the first two."""
 
@@ -70,13 +83,7 @@ class History:
         eventually(lambda: done <= streamed(self.servers))
 
     def restore(self, backup: str, **options: Any) -> dict[str, Any]:
-        script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('restore_copy.py')}"
-        inside = [f"--env=PYTHONPATH={ROOT}/build/collections", self.servers.host]
-        given = json.dumps({"into": COPY, "directory": REPOSITORY, "backup": backup, **options})
-        command = ["docker", "exec", "-i", *inside, "bash", "-c", script]
-        return dict(
-            json.loads(subprocess.run(command, input=given, stdout=subprocess.PIPE, text=True, check=True).stdout)
-        )
+        return restore(self.servers, backup, **options)
 
     def restored_rows(self, backup: str, **options: Any) -> list[str]:
         self.result = self.restore(backup, **options)
@@ -84,8 +91,7 @@ class History:
         return self.rows()
 
     def on_copy(self, sql: str) -> list[str]:
-        client = ("mysql", f"--defaults-file={COPY}/login.cnf", "-BNe", sql)
-        return scratch.docker("exec", "--env=MYSQL_TEST_LOGIN_FILE=/dev/null", self.servers.host, *client).split()
+        return on_copy(self.servers, sql)
 
     def rows(self) -> list[str]:
         return self.on_copy("SELECT CONCAT(id, v) FROM xa.t ORDER BY id")
