@@ -55,8 +55,6 @@ def configuration(place: str, own: Mapping[str, str]) -> str:
     required = {
         ("loose_" if one.optional else "") + one.name: _VALUE_OVERRIDES.get(one.name, one.expected) for one in SETTINGS
     }
-    if "skip_log_bin" in own:
-        del required["log_bin"]
     listening = _ON_LOOPBACK if "port" in own else _BY_SOCKET
     lines = {**required, **listening, **own}
     return _CONFIGURATION.format(place=place) + "".join(f"{name} = {value}\n" for name, value in lines.items())

@@ -22,8 +22,8 @@ SUBJECT: Mapping[str, str] = {
 
 REPLAY: Mapping[str, str] = {
     "server_id": "2",
-    "skip_log_bin": "ON",
-    "log_replica_updates": "OFF",
+    # It has a binlog only because MySQL 8 cannot replay CREATE TABLE ... SELECT without one (error 1837).
+    "binlog_expire_logs_seconds": "1",
     "sync_binlog": "0",
     # This server is never killed.
     "innodb_flush_log_at_trx_commit": "0",
