@@ -174,7 +174,7 @@ def test_neither_server_is_reached_from_another_host_or_has_a_file_of_the_cluste
     assert (options(SUBJECT)["bind_address"], options(REPLAY)["skip_networking"]) == ("127.0.0.1", "ON")
     for found in (options(SUBJECT), options(REPLAY)):
         assert all(found[name].startswith(PLACE) for name in ("datadir", "socket", "pid_file", "log_error"))
-    assert "log_bin" not in options(REPLAY)
+        assert found["log_bin"] == "binlog"
 
 
 # --- the report ------------------------------------------------------------------------------------------------------
