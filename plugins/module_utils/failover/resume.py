@@ -327,7 +327,7 @@ def _continue_promotion(
         start = dataclasses.replace(start, cut=True)  # so that it is fenced
     with_old = start.mode == PLANNED or start.old_primary in promotion.registered
     names = (*start.acknowledgers, start.old_primary) if with_old else start.acknowledgers
-    candidates = {name: s for name, s in observation.states.items() if name in names}
+    candidates = {n: s for n, s in plan.without_waiting_commits(observation, state).states.items() if n in names}
     followers = [
         s
         for s in candidates.values()
