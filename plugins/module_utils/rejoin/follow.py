@@ -196,7 +196,9 @@ class RejoinService:
         # Read this server's GTIDs before the primary's, or transactions replicated in between would look errant.
         state = self._local.read(self._settings.name, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
-        found = dataclasses.replace(found, primary=primary)
+        # The poll may have waited seconds for an unreachable peer, while this server was registered or deregistered.
+        newer = primary.term if primary.term and primary.term.term == found.term.term else found.term
+        found = Replica(max(found.term, newer, key=lambda row: row.revision), primary)
         if primary.offline_mode and self._return_to_successor(state, found):
             return ""
         new_primary = peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN)
