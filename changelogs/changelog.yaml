@@ -127,6 +127,8 @@ releases:
         - A replica that an interrupted failover had re-pointed, and that the next run could not reach, acknowledged the commits
           of the new primary without being registered. So did an old primary that an interrupted switchover had demoted.
           Both now stay in the membership record.
+        - A resumed promotion left out a replica that had received commits still waiting on the elected server. The rejoin
+          service could enable semi-sync on a replica that had been deregistered seconds before.
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or
           altered around the failover. A server whose comparison stays inconclusive for 30 minutes, for whatever reason, is
           now cloned.

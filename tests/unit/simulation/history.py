@@ -83,7 +83,7 @@ def run(scenario: Scenario) -> History:
             finally:
                 events = tuple(world.events)
                 deployment.stop()
-    promotions = max(server.data.term.term for server in world.servers.values() if server.data.term) - 1
+    promotions = max((server.data.term.term for server in world.servers.values() if server.data.term), default=1) - 1
     return History(scenario, events, tuple(liveness.actions), len(world.safety.ledger), promotions, code, failure)
 
 

@@ -31,6 +31,7 @@ from .safety import Violation
 from .world import World
 
 TIMING = lease.Timing()
+ENDS_A_MEMBER = "ends the session of an unregistered member"
 _POLL_PEERS_EVERY = 1.0
 
 
@@ -137,11 +138,25 @@ class Keeper:
         found = acknowledgers.classify(server.data.term, server.dump_threads)
         self._sightings = self._sightings.seen(found.foreign, now)
         for each in found.foreign:
-            if each.host in self._world.servers:
+            member = self._world.servers.get(each.host)
+            if member is None:
+                self._note("ends a foreign acknowledger")
+                server.foreign.disconnect(now)
+            elif self._was_repointed_unseen(member):
+                self._note(ENDS_A_MEMBER)
+                server.dumps = {name: dump for name, dump in server.dumps.items() if dump.number != each.id}
+            else:
                 raise Violation("member_ended", f"{each.host} acknowledges {server.name} without being registered")
-            self._note("ends a foreign acknowledger")
-            server.foreign.disconnect(now)
         return found
+
+    def _was_repointed_unseen(self, member: Server) -> bool:
+        """Return whether a run on another host had re-pointed it, so that the promoting run had no journal of that.
+
+        This is the one case in which docs/safety.md treats a member as a foreign acknowledger.
+        """
+        promoter, promoted_at = self._world.first_records.get((self._server.data.term.term, self._server.uuid), ("", 0))
+        host, pointed_at = member.channel.pointed if member.channel else ("", 0.0)
+        return host not in ("", promoter, member.name) and pointed_at < promoted_at
 
     def _end_lost_acknowledgement(self) -> None:
         server, now = self._server, self._world.scheduler.now

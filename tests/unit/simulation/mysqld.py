@@ -77,7 +77,10 @@ class Dump:
 
 @dataclasses.dataclass(eq=False)
 class Channel:
-    """A replication channel. ``options`` are those of CHANGE REPLICATION SOURCE; ``relay`` is the unapplied part."""
+    """A replication channel. ``options`` are those of CHANGE REPLICATION SOURCE; ``relay`` is the unapplied part.
+
+    ``pointed``: the host from which its source was last set, and when.
+    """
 
     options: dict[str, Any] = dataclasses.field(default_factory=dict)
     source_uuid: str = ""
@@ -96,6 +99,7 @@ class Channel:
     last_queued_at: float = 0.0
     receiver_error: tuple[int, str] = (0, "")
     applier_error: tuple[int, str] = (0, "")
+    pointed: tuple[str, float] = ("", 0.0)
 
     @property
     def source(self) -> str:

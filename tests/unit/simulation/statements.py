@@ -161,6 +161,8 @@ def _change_source(session: Connection, sql: str, values: Values) -> None:
         _delete_relay_logs(session, channel)
     if any(options[key] != channel.options.get(key) for key in ("SOURCE_HOST", "SOURCE_PORT") if key in options):
         channel.source_uuid = ""
+    if "SOURCE_HOST" in options:
+        channel.pointed = session.process.host, session.world.scheduler.now
     channel.options.update(options)
 
 
@@ -378,6 +380,8 @@ def _commit_open_transaction(session: Connection, sql: str, values: Values) -> N
     transaction, session.transaction = session.transaction, None
     row = transaction.term
     replicas = ", ".join(member.name for member in row.acknowledgers)
+    written = session.process.host, session.world.scheduler.now
+    session.world.first_records.setdefault((row.term, row.primary_uuid), written)
     session.world.note(session.server.name, f"writes record {row.term}.{row.revision}: k={row.k} of {replicas}")
     _commit(session, transaction)
 

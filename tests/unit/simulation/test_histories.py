@@ -13,6 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import 
 
 from . import history
 from .faults import Faults
+from .keeper import ENDS_A_MEMBER
 from .scenario import FAULTS, ROLES, Fault, generate, written
 from .search import search
 
@@ -189,11 +190,19 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(2000300, id="site removes the sidecars, and one of them has outlived its server's data"),
         pytest.param(2000060, id="a server loses its data while site removes the sidecars"),
         pytest.param(1008607, id="a server becomes a read replica while its sidecar is down"),
+        pytest.param(16592, id="a promotion is resumed while a replica has the elected server's waiting commits"),
+        pytest.param(11317, id="a replica is deregistered while its rejoin service waits for an unreachable peer"),
     ],
 )
 def test_rare_history(seed: int) -> None:
     ended = history.run(generate(seed))
-    assert not ended.failure, ended.describe()
+    assert not ended.failure and all(event.text != ENDS_A_MEMBER for event in ended.events), ended.describe()
+
+
+def test_replica_that_was_repointed_without_a_trace_is_ended_and_registered_without_an_operator() -> None:
+    ended = history.run(generate(14522))
+    assert not ended.failure and any(event.text == ENDS_A_MEMBER for event in ended.events), ended.describe()
+    assert all(event.who != "operator" for event in ended.events), ended.describe()
 
 
 def test_old_primary_that_crashed_during_a_switchover_rejoins_to_acknowledge_the_first_record() -> None:

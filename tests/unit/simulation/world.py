@@ -47,6 +47,7 @@ class World:
 
     ``locks``: the connection that holds each server's advisory lock. ``accounts``: the replication accounts, which the
     role ``server`` creates everywhere. ``after_change`` is called after each statement that changes a server.
+    ``first_records``: for each term and primary, the host from which its first record was written, and when.
     """
 
     def __init__(
@@ -64,6 +65,7 @@ class World:
         self.safety = Safety(self.scheduler, self.network, self.servers)
         self.accounts: set[str] = set()
         self.locks: dict[str, Any] = {}
+        self.first_records: dict[tuple[int, str], tuple[str, float]] = {}
         self.events: list[Event] = []
         self.after_change: Callable[[], None] = lambda: None
         self._threads = itertools.count(1)
