@@ -393,6 +393,7 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
         (cluster.farm.files / f"backup-{name}.pem").write_bytes(text)
     written = ["docker", "exec", "-i", cluster.host, "bash", "-c", "umask 077; cat >/srv/backup.key"]
     subprocess.run(written, input=KEY.encode(), check=True)
+    scratch.docker("exec", cluster.host, "mkdir", "-p", "/srv/restored")  # as the playbook does
     donor = {"into": "/srv/restored/donor", "directory": REPOSITORY, "key_file": "/srv/backup.key", "workers": 2}
     donor |= {"certificate": "/scratch/backup-cert.pem", "certificate_key": "/scratch/backup-key.pem"}
     donor |= {"ca": "/scratch/ca.pem"}
