@@ -67,12 +67,16 @@ class Safety:
         return not received and self.ledger[-1] not in owner.data.log
 
     def acknowledge(self, server: Server, transaction: Transaction) -> None:
-        """Guarantees 1 and 2: a server that returns OK has everything for which any server returned OK before."""
+        """Guarantees 1 and 2: a server that returns OK has everything for which any server returned OK before.
+
+        The only exception is an old primary's late OK for a transaction that its successor has.
+        """
         if self._is_left_behind(server):
             transaction.acknowledged = True
             self.lost.append(transaction)
             return
-        if self._acknowledging != (server.name, server.boots):
+        is_late = self._acknowledging[0] != server.name and self._successor_has(server, transaction)
+        if not is_late and self._acknowledging != (server.name, server.boots):
             self._require_ledger(server, f"returns OK for {transaction}")
             self._acknowledging = (server.name, server.boots)
         term = server.data.term
@@ -87,7 +91,11 @@ class Safety:
                     f"{server.name} returns OK for {transaction} with k={term.k}; registered copies: {copies}",
                 )
         transaction.acknowledged = True
-        self.ledger.append(transaction)
+        self.ledger.insert(0 if is_late else len(self.ledger), transaction)  # The last one names the current writer.
+
+    def _successor_has(self, server: Server, transaction: Transaction) -> bool:
+        primary = self.primary
+        return primary is not server and transaction in primary.data.log
 
     def _is_left_behind(self, server: Server) -> bool:
         return server.data.term is not None and server.data.term.term < self._forced_term

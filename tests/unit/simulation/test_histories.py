@@ -192,6 +192,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(1008607, id="a server becomes a read replica while its sidecar is down"),
         pytest.param(16592, id="a promotion is resumed while a replica has the elected server's waiting commits"),
         pytest.param(11317, id="a replica is deregistered while its rejoin service waits for an unreachable peer"),
+        pytest.param(24223, id="an old primary wakes, and answers a commit that its successor has"),
     ],
 )
 def test_rare_history(seed: int) -> None:
