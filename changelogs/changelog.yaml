@@ -124,6 +124,9 @@ releases:
       bugfixes:
         - A CDC client or forgotten replica with semi-sync could take the place of a stopped replica, keep an isolated
           primary's lease, and let it confirm commits that a proven failover lost.
+        - If a partition began while a replica was being registered, the next run could let that replica acknowledge the
+          waiting membership record. The old primary then confirmed commits beside a successor on the other side, and they
+          were lost.
         - A replica that an interrupted failover had re-pointed, and that the next run could not reach, acknowledged the commits
           of the new primary without being registered. So did an old primary that an interrupted switchover had demoted.
           Both now stay in the membership record.

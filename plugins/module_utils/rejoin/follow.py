@@ -290,7 +290,8 @@ class RejoinService:
         primary, pending = found.primary, self._pending(state)
         if pending is not None:
             self._announce(build_row(pending, PENDING, "rewound; not compared yet"), primary)
-        acknowledge = errant.is_registered(state, found) and pending is None
+        is_uncommitted = state.server_uuid in primary.uncommitted_acknowledgers(found.term)
+        acknowledge = errant.is_registered(state, found) and not is_uncommitted and pending is None
         if self._discard is not None and relay_discard.is_needed(state):
             self._discard.finish(self._session, self._peers.session(primary.name))
             self._log(f"discarded the unreadable relay logs; they are saved in {self._discard.directory}")

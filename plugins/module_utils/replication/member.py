@@ -333,9 +333,9 @@ class _MemberPlanner(Planner):
             self._stop_if_errant() or self._disable_misplaced_semi_sync_on(state) or self._attach([state], last=True)
         )
         if isinstance(decision, steps.StartThreads):
-            account, registered = account_of(self.desired, state), state.server_uuid in self.registered
+            account, acknowledge = account_of(self.desired, state), self._may_acknowledge(state)
             why = "its receiver had stopped"
-            decision = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, registered, why)
+            decision = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, acknowledge, why)
         return dataclasses.replace(decision, wait=False) if isinstance(decision, steps.Repoint) else decision
 
     def _start(self) -> Optional[Decision]:

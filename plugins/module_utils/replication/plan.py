@@ -101,6 +101,7 @@ class Planner:
         self.own: Member = own
         self.term: Optional[TermRow] = situation.term
         self.registered: dict[str, Member] = {m.server_uuid: m for m in self.term.acknowledgers} if self.term else {}
+        self.uncommitted = state.uncommitted_acknowledgers(self.term) if self.term else frozenset()
         self.others: list[ServerState] = [
             s for s in situation.observation.states.values() if s.server_uuid != state.server_uuid
         ]
@@ -142,7 +143,7 @@ class Planner:
 
     def _registered_stages(self, term: TermRow) -> tuple[_Stage, ...]:
         """Return the stages that first make the cluster match its membership record, then reach the desired state."""
-        registered = [s for s in self.replicas if s.server_uuid in self.registered]
+        registered = [s for s in self.replicas if self._may_acknowledge(s)]
         staying = [s for s in registered if not self._needs_clone(s) and not self._is_leaving(s)]
         due = [s for s in self.served if s not in self._registered_to_clone()]
         return (
@@ -150,6 +151,7 @@ class Planner:
             lambda: self._attach(staying),
             lambda: self._connect(staying, self._k),
             lambda: self._acknowledge(staying),
+            self._require_committed_record,
             self._clone_registered,
             lambda: self._enable_semi_sync(self._k),
             self._record_after_unacknowledged,
@@ -224,7 +226,18 @@ class Planner:
         return None
 
     def _may_acknowledge(self, state: ServerState) -> bool:
-        return state.server_uuid in self.registered if self.term else state in self.acknowledgers
+        if self.term is None:
+            return state in self.acknowledgers
+        return state.server_uuid in self.registered and state.server_uuid not in self.uncommitted
+
+    def _require_committed_record(self) -> Optional[Decision]:
+        if not self.uncommitted:
+            return None
+        names = ", ".join(sorted(self.registered[uuid].name for uuid in self.uncommitted))
+        return self._too_few_replicas(
+            f"the membership record that registers {names} still waits for its acknowledgement on {self.primary.name}",
+            "Bring the other semi-sync replicas back, then run again. One of them may have been promoted meanwhile.",
+        )
 
     def _own_schema(self) -> Optional[Decision]:
         if self.situation.facts_of(self.primary.name).own_schema:
@@ -273,7 +286,7 @@ class Planner:
         why = self._receiver_drift(state, account)
         if why:
             # Before the first membership record the setting is kept. Afterwards the record decides.
-            acknowledge = state.server_uuid in self.registered if self.term else state.semi_sync.replica_enabled
+            acknowledge = self._may_acknowledge(state) if self.term else state.semi_sync.replica_enabled
             base = self._base() if state.witness else EMPTY
             if base is None and (not state.executed or self.primary.purged - state.executed):
                 return None  # see _warnings
@@ -536,6 +549,8 @@ class Planner:
         for state in states:
             if not self._replicates_from_primary(state) or witness_plan.sidecar_is_unavailable(state):
                 continue
+            if state.server_uuid in self.uncommitted:
+                return self._require_committed_record()
             if witness_plan.needs_handover(state) or not self._acknowledging(state):
                 return steps.Acknowledge(state.name, state.server_uuid, state.uses_sidecar)
         return None

@@ -451,6 +451,16 @@ class ServerState:
         own = self.term
         return own is not None and (record.primary_uuid, record.revision) == (self.server_uuid, own.revision + 1)
 
+    def uncommitted_acknowledgers(self, record: TermRow) -> frozenset[str]:
+        """Return the server UUIDs that the record adds, if it still waits for acknowledgements on this primary.
+
+        They must not acknowledge yet. The other semi-sync replicas may lack the record, and fail over without them.
+        """
+        own = self.term
+        if own is None or own.term != record.term or not self.is_next_record(record):
+            return frozenset()
+        return frozenset(m.server_uuid for m in record.acknowledgers) - {m.server_uuid for m in own.acknowledgers}
+
     @property
     def recorded_sidecar(self) -> Optional[ServerState]:
         """Return the sidecar witness if it is reachable and is the one in ``own_entry``. No other may acknowledge."""

@@ -193,6 +193,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(16592, id="a promotion is resumed while a replica has the elected server's waiting commits"),
         pytest.param(11317, id="a replica is deregistered while its rejoin service waits for an unreachable peer"),
         pytest.param(24223, id="an old primary wakes, and answers a commit that its successor has"),
+        pytest.param(33495, id="only the replica that a record registers receives that record"),
     ],
 )
 def test_rare_history(seed: int) -> None:
@@ -204,6 +205,14 @@ def test_replica_that_was_repointed_without_a_trace_is_ended_and_registered_with
     ended = history.run(generate(14522))
     assert not ended.failure and any(event.text == ENDS_A_MEMBER for event in ended.events), ended.describe()
     assert all(event.who != "operator" for event in ended.events), ended.describe()
+
+
+def test_new_replica_does_not_acknowledge_its_own_registration_while_the_others_fail_over() -> None:
+    faults = Fault("crash", lasts=0.5, after=0.12), Fault("isolate", value="city", lasts=25, after=2.98)
+    ended = history.run(written("Cy Bx Cx By", 1, *faults))
+    texts = [event.text for event in ended.events]
+    assert not ended.failure and ENDS_A_MEMBER not in texts, ended.describe()
+    assert {"writes record 2.3: k=1 of db1, db2, db4", "db2 is primary in term 3 (proven)"} <= set(texts)
 
 
 def test_old_primary_that_crashed_during_a_switchover_rejoins_to_acknowledge_the_first_record() -> None:
