@@ -101,11 +101,11 @@ class Planner:
         self.own: Member = own
         self.term: Optional[TermRow] = situation.term
         self.registered: dict[str, Member] = {m.server_uuid: m for m in self.term.acknowledgers} if self.term else {}
-        self.uncommitted = state.uncommitted_acknowledgers(self.term) if self.term else frozenset()
         self.others: list[ServerState] = [
             s for s in situation.observation.states.values() if s.server_uuid != state.server_uuid
         ]
         self.others.sort(key=lambda s: bool(s.witness))  # a witness begins at what the database servers have
+        self.uncommitted = state.uncommitted_acknowledgers(self.term, self.others) if self.term else frozenset()
         members = {m.name: m for m in desired.members}
         self.replicas = [s for s in self.others if s.name in members]
         # Members that are out of service are left unchanged.

@@ -451,15 +451,20 @@ class ServerState:
         own = self.term
         return own is not None and (record.primary_uuid, record.revision) == (self.server_uuid, own.revision + 1)
 
-    def uncommitted_acknowledgers(self, record: TermRow) -> frozenset[str]:
+    def uncommitted_acknowledgers(self, record: TermRow, others: Iterable[ServerState] = ()) -> frozenset[str]:
         """Return the server UUIDs that the record adds, if it still waits for acknowledgements on this primary.
 
         They must not acknowledge yet. The other semi-sync replicas may lack the record, and fail over without them.
+
+        :param others: the reachable members. If k of the earlier replicas have applied the record, every quorum has it.
         """
         own = self.term
         if own is None or own.term != record.term or not self.is_next_record(record):
             return frozenset()
-        return frozenset(m.server_uuid for m in record.acknowledgers) - {m.server_uuid for m in own.acknowledgers}
+        earlier = {m.server_uuid for m in own.acknowledgers}
+        if sum(s.server_uuid in earlier and not s.witness and s.term == record for s in others) >= own.k:
+            return frozenset()
+        return frozenset(m.server_uuid for m in record.acknowledgers) - earlier
 
     @property
     def recorded_sidecar(self) -> Optional[ServerState]:

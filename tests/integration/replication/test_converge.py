@@ -351,6 +351,37 @@ def test_dead_replica_is_deregistered_unless_k_equals_n(fresh: Any) -> None:
     assert_lossless(s1, [s2, s3])
 
 
+@pytest.mark.long
+def test_replica_does_not_acknowledge_the_record_that_registers_it(fresh: Any) -> None:
+    """The unreachable replica lacks that record, so it could be promoted without the new one."""
+    cluster = fresh(3)
+    s1, s2, s3 = cluster.servers
+    cluster.converge()
+    first = term(s1)
+
+    def write_record(revision: int, without: str = "") -> None:
+        members = [{**m, "acknowledges": m["name"] != without} for m in json.loads(first["members"])]
+        row = {**first, "revision": first["revision"] + revision, "members": json.dumps(members)}
+        with s1.connected() as connection, connection.cursor() as cursor:
+            cursor.execute(f"INSERT INTO lossless_ha.term VALUES ({', '.join(['%s'] * len(row))})", list(row.values()))
+
+    s3.sql("SET GLOBAL rpl_semi_sync_replica_enabled = OFF", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD")
+    write_record(1, without="s3")
+    s2.kill()
+    waiting = threading.Thread(target=write_record, args=(2,), daemon=True)
+    waiting.start()
+    eventually(lambda: "s3" in acknowledgers(s3) and term(s3)["revision"] > first["revision"])
+
+    reasons = refusal(cluster.converge)
+    assert "registers s3 still waits" in str(reasons["too_few_acknowledgers"])
+    assert waiting.is_alive() and s3.variable("rpl_semi_sync_replica_enabled") == "OFF"
+    s2.start()
+    cluster.converge()
+    # s2 received the record before it acknowledged again. This commit stands in for the keeper's wake-up transaction.
+    s1.sql("CREATE DATABASE app")
+    assert_lossless(s1, [s2, s3])
+
+
 # --- restarts and rejoins --------------------------------------------------------------------------------------------
 def test_semi_sync_is_enabled_again_after_a_crash_with_an_unacknowledged_commit(fresh: Any) -> None:
     cluster = fresh(3)
