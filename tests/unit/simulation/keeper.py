@@ -150,13 +150,14 @@ class Keeper:
         return found
 
     def _was_repointed_unseen(self, member: Server) -> bool:
-        """Return whether a run on another host had re-pointed it, so that the promoting run had no journal of that.
+        """Return whether a run on another host had re-pointed it, and the promoting run had no evidence of that.
 
         This is the one case in which docs/safety.md treats a member as a foreign acknowledger.
         """
         promoter, promoted_at = self._world.first_records.get((self._server.data.term.term, self._server.uuid), ("", 0))
         host, pointed_at = member.channel.pointed if member.channel else ("", 0.0)
-        return host not in ("", promoter, member.name) and pointed_at < promoted_at
+        seen_at = self._world.repointing_seen.get((promoter, self._server.name), 0.0)
+        return host not in ("", promoter, member.name) and seen_at < pointed_at < promoted_at
 
     def _end_lost_acknowledgement(self) -> None:
         server, now = self._server, self._world.scheduler.now

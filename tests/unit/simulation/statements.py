@@ -137,12 +137,21 @@ def _start_or_stop(session: Connection, sql: str, values: Values) -> None:
         if not start:
             session.wait_for(lambda: not (server.disk_full and channel.receiver == ON))
             channel.receiver, channel.dump = OFF, None
+            _note_earlier_repointing(session)
         elif channel.receiver == OFF:
             channel.receiver, channel.receiver_error, channel.retry_at = CONNECTING, (0, ""), 0.0
             channel.semi_sync = server.replica_enabled
     if "IO_THREAD" not in sql:
         channel.applier = ON if start else OFF
         channel.applier_error = (0, "") if start else channel.applier_error
+
+
+def _note_earlier_repointing(session: Connection) -> None:
+    """A run that stops a receiver sees its source and its semi-sync clients, and so where others have pointed them."""
+    server, host = session.server, session.process.host
+    for each in (server, *(dump.replica for dump in server.dumps.values() if dump.semi_sync)):
+        if each.channel and each.channel.pointed[0] not in ("", host, each.name):
+            session.world.repointing_seen[host, each.channel.source] = session.world.scheduler.now
 
 
 @_statement(r"^CHANGE REPLICATION SOURCE", changes=True)

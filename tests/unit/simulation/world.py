@@ -48,6 +48,7 @@ class World:
     ``locks``: the connection that holds each server's advisory lock. ``accounts``: the replication accounts, which the
     role ``server`` creates everywhere. ``after_change`` is called after each statement that changes a server.
     ``first_records``: for each term and primary, the host from which its first record was written, and when.
+    ``repointing_seen``: for each host and source, when it last saw a replica that another host had pointed there.
     """
 
     def __init__(
@@ -66,6 +67,7 @@ class World:
         self.accounts: set[str] = set()
         self.locks: dict[str, Any] = {}
         self.first_records: dict[tuple[int, str], tuple[str, float]] = {}
+        self.repointing_seen: dict[tuple[str, str], float] = {}
         self.events: list[Event] = []
         self.after_change: Callable[[], None] = lambda: None
         self._threads = itertools.count(1)
