@@ -197,6 +197,13 @@ def test_a_registered_replica_acknowledges_again(scene: Any) -> None:
     assert ("repoint", "db2", "lossless_repl_1", True) in scene.log
 
 
+def test_a_replica_does_not_acknowledge_while_its_registration_waits_on_the_primary(scene: Any) -> None:
+    registering = dataclasses.replace(COUNTED, term=AFTER_FAILOVER.term, revision=AFTER_FAILOVER.revision + 1)
+    scene.found = [Replica(registering, scene.there)]
+    assert scene.service.run() == 0
+    assert scene.log == ["lock", ("repoint", "db2", "lossless_repl_1", False), "release"]
+
+
 @pytest.mark.parametrize("just_cloned", [False, True])
 def test_unreadable_relay_logs_are_copied_without_the_lock_and_discarded_with_it(
     scene: Any, monkeypatch: pytest.MonkeyPatch, just_cloned: bool
