@@ -74,8 +74,10 @@ def bare(tmp_path_factory):
 def test_check_mode_does_not_pass_in_silence(bare, playbook):
     variables = {"mysql_ha_exporter_port": 9104} if playbook == "monitoring" else {}
     done = bare.playbooks.attempt(playbook, "--check", **variables)
-    # These two need only the inventory.
-    assert done.status or "NOT CHECKED" in done.output or playbook in ("layout", "validate"), done.log
+    if playbook == "support_bundle":  # it only reads, and so does its whole job in check mode
+        assert not done.status and "Hosts that could not be read: none" in done.output, done.log
+    elif playbook not in ("layout", "validate"):  # these need only the inventory
+        assert done.status or "NOT CHECKED" in done.output, done.log
     assert not done.status or playbook != "site", done.log
 
 
