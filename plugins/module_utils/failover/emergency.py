@@ -48,7 +48,7 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
     frozen = _leave_out_diverged(run, start, plan.without_waiting_commits(frozen, partly_promoted))
     elected = _elect_and_apply(run, start, frozen)
     proof, state = _prove(run, start, frozen, elected)
-    return _promote(run, start, frozen, elected, proof, state, plan.demoted_to(elected, state, primary, start.term))
+    return _promote(run, start, frozen, elected, proof, state, primary)
 
 
 # --- confirm that the primary is down -------------------------------------------------------------------------------
@@ -287,11 +287,11 @@ def _promote(
     elected: Elected,
     proof: Proof,
     state: ServerState,
-    demoted: Optional[ServerState],
+    old_primary: Optional[ServerState],
 ) -> Report:
     """Check that the proof suffices, choose the new primary's replicas, and pass the point of no return.
 
-    :param demoted: the old primary, if it is already a replica of the elected server.
+    :param old_primary: None if it is unreachable.
     """
     run.report.record_proof(proof)
     refusal = plan.check_proof(proof, run.request)
@@ -301,8 +301,9 @@ def _promote(
         for s in frozen.states.values()
         if s.name != elected.name and s.name not in errant and s.received <= elected.received
     ]
-    followers += [demoted] if demoted else []
-    repointed = plan.possibly_repointed(start, elected, frozen, run.repointed)
+    if demoted := plan.demoted_to(elected, state, old_primary, start.term):
+        followers.append(demoted)
+    repointed = plan.possibly_repointed(start, elected, frozen, old_primary, run.repointed)
     decision = run.next_term(start, elected, [s.name for s in followers], frozen.states, proof.zero_loss, repointed)
     if refusal:
         run.refuse(refusal)

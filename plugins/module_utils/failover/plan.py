@@ -682,18 +682,26 @@ def source_of(replica: ServerState, term: TermRow) -> Member:
 
 
 def possibly_repointed(
-    start: Start, elected: Elected, frozen: Observation, journaled: Optional[Sequence[str]]
+    start: Start,
+    elected: Elected,
+    frozen: Observation,
+    old_primary: Optional[ServerState],
+    journaled: Optional[Sequence[str]],
 ) -> list[str]:
-    """Return the unreachable semi-sync replicas that an earlier run may have re-pointed.
+    """Return the unreachable members that an earlier run may have made semi-sync replicas of the elected server.
 
-    :param journaled: those that it set out to re-point. Without its journal, any replica that replicates from the
-        elected server shows that there was such a run.
+    :param old_primary: None if it is unreachable.
+    :param journaled: those that the run set out to re-point. Without its journal, the servers show how far it got.
     """
-    unreachable = [m.name for m in start.term.acknowledgers if m.name not in start.acknowledgers] + list(frozen.silent)
+    replicas = [m.name for m in start.term.acknowledgers if m.name not in start.acknowledgers] + list(frozen.silent)
+    with_old_primary = replicas if old_primary else [*replicas, start.old_primary]
     if journaled is not None:
-        return [name for name in unreachable if name in journaled]
+        return [name for name in with_old_primary if name in journaled]
+    semi_sync = frozen.states[elected.name].semi_sync
+    if semi_sync.source_enabled:  # only after this step does a switchover demote the old primary
+        return with_old_primary
     sources = {source_of(state, start.term).server_uuid for state in frozen.states.values()}
-    return unreachable if elected.server_uuid in sources or frozen.states[elected.name].semi_sync.clients else []
+    return replicas if elected.server_uuid in sources or semi_sync.clients else []
 
 
 def demoted_to(

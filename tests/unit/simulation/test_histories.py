@@ -138,6 +138,16 @@ def test_read_replica_that_is_ahead_does_not_delay_the_failover() -> None:
     assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("rejoin db4",)), ended.describe()
 
 
+@pytest.mark.parametrize(
+    ("places", "level"), [("Ax Bx By Bz", "city"), ("Ax Ay Az Aw", "host")], ids=["without its journal", "with it"]
+)
+def test_old_primary_that_a_switchover_may_have_demoted_stays_registered(places: str, level: str) -> None:
+    faults = (Fault("switch_over", "db2"), Fault("isolate", "db1", value=level, lasts=14, after=5, at_change=14))
+    ended = history.run(written(places, 2, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ()), ended.describe()
+    assert any(event.text == "writes record 2.2: k=2 of db1, db3, db4" for event in ended.events), ended.describe()
+
+
 def test_old_primary_that_was_cut_off_during_a_switchover_rejoins() -> None:
     faults = (Fault("switch_over", "db2"), Fault("isolate", value="host", lasts=25, after=5, at_change=11))
     ended = history.run(written(FIVE_IN_THREE_CITIES, 2, *faults))
@@ -193,6 +203,7 @@ def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
         pytest.param(16592, id="a promotion is resumed while a replica has the elected server's waiting commits"),
         pytest.param(11317, id="a replica is deregistered while its rejoin service waits for an unreachable peer"),
         pytest.param(24223, id="an old primary wakes, and answers a commit that its successor has"),
+        pytest.param(49883, id="a switchover demotes the old primary, which the next failover cannot reach"),
         pytest.param(33495, id="only the replica that a record registers receives that record"),
     ],
 )
