@@ -7,7 +7,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 name: lost_rows
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
-version_added: 0.2.0
+version_added: 0.3.0
 short_description: Say where the rows are that a forced promotion has lost
 description: Internal to the playbooks C(rejoin_city) and C(rejoin).
 options:

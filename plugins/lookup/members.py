@@ -21,6 +21,7 @@ options:
   city:
     description: Return only the members in this city.
     type: str
+    version_added: 0.3.0
   witnesses:
     description:
       - Return the witnesses on their own hosts (C(mysql_ha_witness_hosts)) instead of the database servers, in the

@@ -9,7 +9,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mysql_archived_transactions
 short_description: Bring archived transactions to a server before its forced promotion
-version_added: 0.2.0
+version_added: 0.3.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
   - Reads the next transactions that a server lacks from the binlog archive, or applies them on that server.
@@ -60,9 +60,11 @@ EXAMPLES = r"""
   lossless.mysql_ha.mysql_archived_transactions:
     state: read
     held: "{{ prepared.last_transaction.gtids }}"
-    directory: /srv/backup
+    cluster: ledger
+    directory: /var/lib/lossless-mysql-ha-backup
   no_log: true
   register: part
+  become: true
 """
 
 RETURN = r"""

@@ -93,6 +93,7 @@ public_keys:
   description: The public key that verifies the signatures of each key, by key ID. These are not secret.
   returned: success
   type: dict
+  version_added: 0.3.0
 restart_archiver:
   description: Whether the binlog archiver must be restarted to use the current key.
   returned: success

@@ -80,11 +80,13 @@ options:
         description: The account with which this module reads it, of the duty V(backup).
         type: str
         default: lossless_backup
+        version_added: 0.3.0
       login_password:
         description:
           - Its password. Without it, the module logs in with O(login_user) and O(login_password), which the donor's
             host can then capture.
         type: str
+        version_added: 0.3.0
       foretold:
         description:
           - The predicted donor, as returned by M(lossless.mysql_ha.mysql_donor). With it, check mode reports every

@@ -48,6 +48,7 @@ options:
         leaves.
     type: str
     default: ""
+    version_added: 0.3.0
   remove:
     description:
       - Members to remove from the cluster, by name. Those that no longer exist can also be given as C(host:port). A

@@ -70,12 +70,14 @@ options:
       - For V(promote_standby) and V(last_server), k of the new term. It is lower if fewer replicas have survived.
     type: int
     default: 1
+    version_added: 0.3.0
   prepare_only:
     description:
       - For V(promote_standby) and V(last_server), stop once the new primary has what the reachable members have, so
         that M(lossless.mysql_ha.mysql_archived_transactions) can add more. The receivers stay stopped.
     type: bool
     default: false
+    version_added: 0.3.0
   accept_data_loss:
     description:
       - The name of the operator who accepts a promotion without a zero-loss proof. The name is recorded, and the
@@ -108,12 +110,14 @@ options:
     type: str
     choices: [refuse, wait, end]
     default: refuse
+    version_added: 0.3.0
   warm_up_timeout:
     description:
       - Time limit in seconds for the target of a switchover to load the indexes that the primary has cached. Writes
         continue meanwhile. V(0) skips that.
     type: float
     default: 30.0
+    version_added: 0.3.0
   stall_timeout:
     description:
       - Seconds without progress after which the applier of the elected server counts as stalled. In mode
@@ -248,6 +252,7 @@ last_transaction:
       set of all that do (C(gtids)). Empty otherwise, and if the server was the primary already.
   returned: success
   type: dict
+  version_added: 0.3.0
 read_replicas:
   description:
     - The outcome for each read replica that is in service, by name. No outcome fails the run.

@@ -60,6 +60,7 @@ options:
         description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
         type: bool
         default: false
+        version_added: 0.3.0
       witness:
         description: Whether it is a witness, which counts in the quorum and has no database.
         type: bool

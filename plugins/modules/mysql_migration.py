@@ -76,6 +76,7 @@ options:
     description: RV(checkpoint_copy) from the other host. It replaces this host's checkpoint, unless that is later.
     type: str
     default: ""
+    version_added: 0.3.0
   server_uuids:
     description: For V(copied), the UUIDs that the database hosts have now.
     type: list
@@ -176,6 +177,7 @@ checkpoint_copy:
   description: This host's checkpoint, encoded for O(checkpoint_copy); empty if it has none.
   type: str
   returned: success
+  version_added: 0.3.0
 code:
   description: A stable identifier of the first reason.
   type: str

@@ -83,6 +83,7 @@ options:
         description: Whether it is in the standby city of the inventory. See C(docs/standby.md).
         type: bool
         default: false
+        version_added: 0.3.0
       city:
         description: Its city (region).
         type: str

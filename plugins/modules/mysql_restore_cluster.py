@@ -140,6 +140,7 @@ options:
     description: Internal. The action plugin computes it from O(passwords).
     type: dict
     default: {}
+    version_added: 0.3.0
   passwords:
     description: Their passwords, by duty. The host receives only hashes, and for V(archived) the archiver's password.
     type: dict

@@ -70,10 +70,12 @@ options:
     description: Whether idle clients give up their server connections. Needs Router 8.4.
     type: bool
     default: false
+    version_added: 0.3.0
   destinations:
     description:
       - For a semi-sync cluster, the endpoints of its load balancer. Router then needs no account, but O(tls_cert).
     type: dict
+    version_added: 0.3.0
     suboptions:
       read_write:
         description: The writer endpoint, as C(host:port).

@@ -9,7 +9,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mysql_support_info
 short_description: Collect a host's status, settings and logs, without secrets or rows
-version_added: 0.2.0
+version_added: 0.3.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
   - Runs as root on any host of a cluster, also while its services are down.

@@ -107,6 +107,7 @@ standby:
     - The standby city, or null. It has C(city), C(members), C(rpo_s) (null if unknown), and C(moving) during a move.
   returned: for semi-sync
   type: dict
+  version_added: 0.3.0
 durability:
   description: The effect of losing the primary's host, zone or city, for the current n and k.
   returned: when there is a membership record

@@ -9,7 +9,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mysql_uninstall
 short_description: Remove the collection from a host, and keep MySQL and its data
-version_added: 0.2.0
+version_added: 0.3.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
   - Runs as root. Use the playbook C(uninstall), which takes all hosts through the states in a safe order.

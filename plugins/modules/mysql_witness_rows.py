@@ -9,7 +9,7 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mysql_witness_rows
 short_description: Decode the rows in a witness's files that an unproven promotion has lost
-version_added: 0.2.0
+version_added: 0.3.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
   - After a forced promotion, a witness or a sidecar may have the only copy of acknowledged transactions.

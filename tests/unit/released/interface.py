@@ -28,7 +28,7 @@ def offered(root: Path) -> dict[str, Any]:
     shared = _fragments(root)
     modules, returns = {}, {}
     for path in sorted((root / "plugins/modules").glob("*.py")):
-        constants = _constants(path)
+        constants = string_constants(path)
         documentation = yaml.safe_load(constants["DOCUMENTATION"])
         options: dict[str, Any] = {}
         for fragment in documentation.get("extends_documentation_fragment") or ():
@@ -60,7 +60,7 @@ def _texts(folder: Path, pattern: str) -> str:
     return "\n".join(path.read_text() for path in sorted(folder.rglob(pattern)))
 
 
-def _constants(path: Path) -> dict[str, str]:
+def string_constants(path: Path) -> dict[str, str]:
     """Return the string constants of a file, including those of its classes."""
     return {
         node.targets[0].id: node.value.value
@@ -74,7 +74,7 @@ def _constants(path: Path) -> dict[str, str]:
 
 def _fragments(root: Path) -> dict[str, Any]:
     return {
-        path.stem: yaml.safe_load(_constants(path)["DOCUMENTATION"]).get("options") or {}
+        path.stem: yaml.safe_load(string_constants(path)["DOCUMENTATION"]).get("options") or {}
         for path in (root / "plugins/doc_fragments").glob("*.py")
     }
 

@@ -10,10 +10,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
-from .interface import gone, offered
+from .interface import gone, offered, string_constants
 
 HERE = Path(__file__).parent
+LAST_RELEASE, LAST_VERSION = "02e7e171", (0, 2, 0)
 
 
 @pytest.fixture(scope="module")
@@ -27,6 +29,22 @@ def test_released_interface_is_still_offered(release: Path, current: dict[str, A
     assert all(before.values()) and set(before) == set(current)
     lines = list(gone(before, current))
     assert not lines, "\n".join(lines)
+
+
+def test_version_added_marks_what_the_last_release_lacks() -> None:
+    before, unmarked = json.loads(gzip.decompress((HERE / f"{LAST_RELEASE}.json.gz").read_bytes())), []
+    for path in sorted(HERE.parents[2].glob("plugins/modules/*.py")):
+        texts = string_constants(path)
+        module, returned = yaml.safe_load(texts["DOCUMENTATION"]), yaml.safe_load(texts["RETURN"])
+        new = {"the module": module}
+        if path.stem in before["modules"]:
+            options = module.get("options") or {}
+            new = {f"option {name}": options[name] for name in options.keys() - before["modules"][path.stem].keys()}
+            new |= {f"result {name}": returned[name] for name in returned.keys() - before["returns"][path.stem]}
+        for name, entry in new.items():
+            if tuple(map(int, entry.get("version_added", "0").split("."))) <= LAST_VERSION:
+                unmarked.append(f"{path.stem}: {name}")
+    assert not unmarked
 
 
 def test_removals_are_reported_and_additions_are_not(current: dict[str, Any]) -> None:
