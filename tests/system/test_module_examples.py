@@ -94,6 +94,7 @@ def test_routine_operation_examples(runner):
     runner.shell(runner.db3, "rm -rf /srv/copies; install -d -o mysql /srv/copies")
     runner.run(
         *(play(db1, module) for module in ("account", "vip", "keeper_check", "upgrade_info")),
+        *(play(db1, module) for module in ("support_info", "uninstall", "witness_rows")),
         *(play(CONTROL, module) for module in ("topology_info", "layout_info", "consistency", "member")),
         play(CONTROL, "clone", 3),
     )
@@ -119,6 +120,7 @@ def test_backup_and_table_recovery_examples(runner):
     # The other examples have no key.
     clone.start()
     clone.finish()
+    held = str(runner.cluster.primary().executed)
     runner.sql(db1, "DELETE FROM shop.orders")
     runner.substitutions[f"{EXAMPLE_UUID}:4711"] = f"\"{{{{ hostvars['{BACKUP}'].searched.found[-1].gtid }}}}\""
     restore_vars = {
@@ -132,8 +134,11 @@ def test_backup_and_table_recovery_examples(runner):
             "server_certificate_group": "lossless-mysql-backup",
         },
     }
+    prepared = {"last_transaction": {"gtids": held}}
     runner.run(
         play(BACKUP, "binlog_stream"),
+        {**play(BACKUP, "archived_transactions"), "vars": {"prepared": prepared}},
+        {"hosts": BACKUP, "tasks": [{"ansible.builtin.assert": {"that": "part.transactions > 0"}}]},
         play(CONTROL, "restore"),
         play("mysql", "restore_member"),
         play(CONTROL, "restore_cluster"),
