@@ -71,6 +71,11 @@ MEMBER = Record(
     ("name", "host"),
 )
 MEMBERS = Entries(MEMBER)
+_RECORDED_MEMBER = Record(
+    {**MEMBER.kinds, **_keys("server_uuid out read_replica witness sidecar_port sidecar_uuid", unchanged)},
+    MEMBER.required,
+)
+"""An entry of the membership record. The role ``haproxy`` accepts one, and ignores its further keys."""
 
 # --- the manager -----------------------------------------------------------------------------------------------------
 
@@ -178,6 +183,7 @@ CALENDARS = tuple(
 ROLE_KINDS: Mapping[str, Parser] = {
     "manager_clusters": Entries(CLUSTER),
     "manager_cluster_defaults": CLUSTER,
+    "haproxy_members": Entries(_RECORDED_MEMBER),
     "backup_fulls": Entries(FULL_BACKUP, unique="name"),
     **dict.fromkeys(CALENDARS, calendar),
 }

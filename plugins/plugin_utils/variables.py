@@ -210,10 +210,12 @@ def role_variables(role: str) -> Mapping[str, Variable]:
             continue
         default = str(defaults.get(name))
         same = _INHERITED.fullmatch(default)
-        if same or default == _FROM_INVENTORY:
+        if name in ROLE_KINDS:
+            kind = ROLE_KINDS[name]
+        elif same or default == _FROM_INVENTORY:
             kind = VARIABLES[same[1] if same else "mysql_ha_members"].kind
         else:
-            kind = ROLE_KINDS.get(name) or _parser_for_option(option)
+            kind = _parser_for_option(option)
         secret = bool(option.get("no_log")) or "dict" in (option["type"], option.get("elements"))
         if_empty = _COMPUTED_DEFAULTS.get(name) or _EMPTY.get(option["type"], _NO_DEFAULT)
         found[name] = Variable(kind, if_empty, secret=secret)

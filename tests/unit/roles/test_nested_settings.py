@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import base64
+import dataclasses
 import json
 import shutil
 
@@ -17,6 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business import assertions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils import applications, nested, service_settings
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.variables import value_of
 
@@ -239,3 +241,10 @@ def test_role_passes_the_plugin_and_requires_it_on_the_server():
     guard = tasks("server", "applications")["Applications | Require the authentication plugins on every server"]
     given = {USERS: users, "__server_readiness": {"stdout": '{"plugins": ["caching_sha2_password"]}'}}
     assert evaluated("server", guard["vars"]["__server_lacking"], given) == ["mysql_native_password"]
+
+
+def test_haproxy_accepts_the_entries_of_a_membership_record_but_no_misspelled_key():
+    recorded = dataclasses.asdict(Member("db1", "10.0.0.1", server_uuid="u1"))
+    assert parse("haproxy_members", json.dumps([recorded])) == [recorded]
+    with pytest.raises(AnsibleLookupError, match="did you mean priority"):
+        parse("haproxy_members", "[{name: a, host: b, prority: 1}]")
