@@ -362,6 +362,7 @@ def test_pitr_recovers_dropped_table(pitr_cluster: Cluster) -> None:
         if each["what"] == "DROP TABLE"
     )
     copy = {"into": "/srv/restored/copy", "directory": REPOSITORY, "before": dropped["gtid"], "workers": 2}
+    copy["progress_every"] = 0.2  # the restore can end within the default interval
     (planned, restored, again, unchanged), printed = play(
         *(Call("mysql_restore", copy, check, cluster.host) for check in (True, False, False, True))
     )
