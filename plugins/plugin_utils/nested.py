@@ -75,7 +75,7 @@ _RECORDED_MEMBER = Record(
     {**MEMBER.kinds, **_keys("server_uuid out read_replica witness sidecar_port sidecar_uuid", unchanged)},
     MEMBER.required,
 )
-"""An entry of the membership record. The role ``haproxy`` accepts one, and ignores its further keys."""
+"""An entry of the membership record. The role ``haproxy`` accepts one, and leaves out a witness."""
 
 # --- the manager -----------------------------------------------------------------------------------------------------
 

@@ -37,7 +37,7 @@ __haproxy_listen_addresses: >-
 # A member that is given in mysql_ha_members without being in the inventory has the ports of this host's variables.
 __haproxy_servers: >-
   {%- set found = [] -%}
-  {%- for member in lookup('lossless.mysql_ha.value', 'haproxy_members') -%}
+  {%- for member in lookup('lossless.mysql_ha.value', 'haproxy_members') if not member.witness | default(false) -%}
   {%- set owner = member.name if member.name in groups.all else inventory_hostname -%}
   {%- set _ = found.append({
         'name': member.name if member.name is match('[A-Za-z0-9_.-]+$') else 'member-' ~ (member.name | hash('sha256'))[:12],

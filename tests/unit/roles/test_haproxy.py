@@ -43,6 +43,11 @@ def configuration(version: str = "3.2", own: dict[str, Any] | None = None, **giv
     return str(render("haproxy", "app1", template, **found, **given))
 
 
+def test_a_witness_is_no_backend() -> None:
+    members = [{"name": "db1", "host": "10.0.0.1"}, {"name": "w1", "host": "10.0.0.9", "witness": True}]
+    assert [each["name"] for each in render("haproxy", "app1", "__haproxy_servers", haproxy_members=members)] == ["db1"]
+
+
 def test_a_sidecar_listens_on_loopback_only() -> None:
     assert render("haproxy", "app1", "__haproxy_listen_addresses") == ["127.0.0.1", "::1"]
     assert render("haproxy", "control1", "__haproxy_listen_addresses") == ["127.0.0.1", "::1", "10.0.0.20"]
