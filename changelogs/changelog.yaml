@@ -130,6 +130,8 @@ releases:
         - A replica that an interrupted failover had re-pointed, and that the next run could not reach, acknowledged the commits
           of the new primary without being registered. So did an old primary that an interrupted switchover had demoted.
           Both now stay in the membership record.
+        - After an override from another control host, the interrupted failover of the first host could report the same term
+          as ``proven`` when it was resumed. The membership record now also names the operator who accepted the data loss.
         - A resumed promotion left out a replica that had received commits still waiting on the elected server. The rejoin
           service could enable semi-sync on a replica that had been deregistered seconds before.
         - Before MySQL 9.6, a rewound primary stayed ``pending`` until the writes paused if a busy table had been created or

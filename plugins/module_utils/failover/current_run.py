@@ -258,6 +258,7 @@ class Run:
         states: Mapping[str, ServerState],
         proof: str,
         repointed: Sequence[str] = (),
+        accepted_by: str = "",
     ) -> NextTerm | Refusal:
         return plan.next_term(
             start,
@@ -271,6 +272,7 @@ class Run:
             run_id=self.journal.run_id,
             inherited=elected.received,
             repointed=repointed,
+            accepted_by=accepted_by,
         )
 
     def write_promotion(self, start: Start, elected: Elected, proof: Proof, row: TermRow) -> None:

@@ -304,13 +304,14 @@ def _promote(
     if demoted := plan.demoted_to(elected, state, old_primary, start.term):
         followers.append(demoted)
     repointed = plan.possibly_repointed(start, elected, frozen, old_primary, run.repointed)
-    decision = run.next_term(start, elected, [s.name for s in followers], frozen.states, proof.zero_loss, repointed)
+    following = [s.name for s in followers]
+    accepted_by = "" if proof.zero_loss == proofs.PROVEN else run.request.accept_data_loss
+    decision = run.next_term(start, elected, following, frozen.states, proof.zero_loss, repointed, accepted_by)
     if refusal:
         run.refuse(refusal)
     if isinstance(decision, Refusal):
         run.refuse(decision)
-    if proof.zero_loss != proofs.PROVEN:
-        run.report.accepted_by = run.request.accept_data_loss
+    run.report.accepted_by = accepted_by
     run.report.notes += decision.notes
     run.write_promotion(start, elected, proof, decision.row)
     return finish_promotion(run, start, elected, decision, state, followers)

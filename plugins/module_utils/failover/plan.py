@@ -768,6 +768,7 @@ def next_term(
     run_id: str,
     inherited: GtidSet = EMPTY,
     repointed: Sequence[str] = (),
+    accepted_by: str = "",
 ) -> Union[NextTerm, Refusal]:
     """Build the new primary's membership record: its semi-sync replicas and k.
 
@@ -776,6 +777,7 @@ def next_term(
     :param inherited: the GTIDs that the elected server has when it is promoted.
     :param repointed: the unreachable members that an earlier run may have re-pointed to it. They could
         acknowledge, so they stay registered. They do not count towards k.
+    :param accepted_by: the operator who accepts that the promotion is unproven.
     """
     old = {m.server_uuid: m for m in start.term.members}
     unreachable = [m.name for m in members if m.name in repointed and m.name not in following]
@@ -828,6 +830,7 @@ def next_term(
         notes.append(f"k lowered from {k} to {n} by policy lower_k={TO_REMAINING}")
         k = n
     decided = f", decided by {request.decided_by}" if request.decided_by else ""
+    accepted = f"; data loss accepted by {accepted_by}" if accepted_by else ""
     row = TermRow(
         revision=start.term.revision + 1,
         term=start.term.term + 1,
@@ -839,7 +842,7 @@ def next_term(
         no_tx_base=0,  # the executor fills in the server's counter when it enables semi-sync
         proof=proof,
         run_id=run_id,
-        reason=f"{start.mode}: {start.old_primary} to {elected}{decided}"[:255],
+        reason=f"{start.mode}: {start.old_primary} to {elected}{decided}{accepted}"[:255],
         inherited=str(inherited),
     )
     return NextTerm(row, tuple(notes))

@@ -189,7 +189,9 @@ def _roll_forward(
     term = diagnosis.term
     if term and term.revision > start.term.revision:
         written_by_elected = term.primary_uuid == elected.server_uuid and term.revision == start.term.revision + 1
-        if written_by_elected and state is not None and state.writable:
+        # A run without this journal may have promoted the same server. The journal's verdict is not that run's.
+        same_verdict = term.proof == promotion.record["zero_loss"]
+        if written_by_elected and same_verdict and state is not None and state.writable:
             return _repoint_remaining(run, promotion, observation, state, term)
         run.journal.close_other(promotion.run, f"term {term.term} is in force")
         return None
@@ -336,7 +338,8 @@ def _continue_promotion(
     run.disable_semi_sync(followers)
     following = [s.name for s in followers]
     repointed = [name for name in promotion.registered if name not in candidates]
-    decision = run.next_term(start, elected, following, observation.states, promotion.record["zero_loss"], repointed)
+    zero_loss, accepted_by = promotion.record["zero_loss"], promotion.record["accepted_by"]
+    decision = run.next_term(start, elected, following, observation.states, zero_loss, repointed, accepted_by)
     if isinstance(decision, Refusal):
         run.refuse(decision)
     run.journal.write("promote", **_payload(promotion.record))

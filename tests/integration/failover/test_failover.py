@@ -104,6 +104,9 @@ def test_disabled_semi_sync_is_unproven_and_an_operator_can_override(lossless: A
     new = s2 if taken["new_primary"] == "s2" else s3
     assert writable(new)
     assert new.value("(SELECT proof FROM lossless_ha.term ORDER BY revision DESC LIMIT 1)") == "unproven"
+    assert "accepted by night.shift" in new.value(
+        "(SELECT reason FROM lossless_ha.term ORDER BY revision DESC LIMIT 1)"
+    )
 
 
 def test_failover_is_refused_while_the_primary_is_alive(lossless: Any) -> None:

@@ -304,6 +304,11 @@ class Faults:
     def replace_primary(self, fault: Fault) -> None:
         self._operator.fail_over(fault.target)
 
+    def override(self, fault: Fault) -> None:
+        """Fail over with ``accept_data_loss`` from the named control host."""
+        self._operator.use_control_host(fault.value)
+        self._operator.override()
+
     def take_out(self, fault: Fault) -> None:
         self._operator.operate(TAKE_OUT, fault.target)
 

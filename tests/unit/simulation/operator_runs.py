@@ -162,6 +162,9 @@ class Operator:
     def fail_over(self, replace_primary: str = "") -> None:
         self._move_primary(f"failover from {replace_primary}", Request(EMERGENCY, replace_primary=replace_primary))
 
+    def override(self) -> None:
+        self._move_primary("override", Request(EMERGENCY, accept_data_loss="the operator"))
+
     def _move_primary(self, what: str, request: Request) -> None:
         def run() -> None:
             journals = self._control.journals

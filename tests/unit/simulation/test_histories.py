@@ -148,6 +148,19 @@ def test_old_primary_that_a_switchover_may_have_demoted_stays_registered(places:
     assert any(event.text == "writes record 2.2: k=2 of db1, db3, db4" for event in ended.events), ended.describe()
 
 
+def test_override_completes_a_promotion_whose_journal_is_on_another_host() -> None:
+    """The manager with that journal returns later. Its proof is not the one on which the term began."""
+    faults = (
+        Fault("power_off", "db1", "host", lasts=30, after=3),
+        Fault("kill_runs", lasts=25, after=8, at_change=15),
+        Fault("override", value="control-B", after=12),
+    )
+    ended = history.run(written("Ax Ay Bz", 1, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ()), ended.describe()
+    verdicts = {event.text for event in ended.events if "is primary in term 2" in event.text}
+    assert verdicts == {"db2 is primary in term 2 (unproven)"}, ended.describe()
+
+
 def test_old_primary_that_was_cut_off_during_a_switchover_rejoins() -> None:
     faults = (Fault("switch_over", "db2"), Fault("isolate", value="host", lasts=25, after=5, at_change=11))
     ended = history.run(written(FIVE_IN_THREE_CITIES, 2, *faults))
