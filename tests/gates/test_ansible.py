@@ -11,7 +11,7 @@ import pytest
 
 from lab import ansible_core
 
-from .checkout_tools import CHECKOUT, HOME, run
+from .checkout_tools import CHECKOUT, HOME, run, tool
 from .pip_settings import write_for
 
 PYTHON = ansible_core.python_version(ansible_core.selected())
@@ -32,6 +32,7 @@ def test_nothing_is_chosen_by_its_position_in_a_set(tree: Path) -> None:
 
 @pytest.mark.long
 def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
+    """ansible-lint imports the pinned ansible-core, and refuses the commands of the one that ANSIBLE_CORE selects."""
     run(
         [
             "ansible-lint",
@@ -45,6 +46,7 @@ def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
             "pep8",
         ],
         cwd=tree,
+        environment={"PATH": f"{Path(tool('ansible-lint')).parent}{os.pathsep}{os.environ['PATH']}"},
         timeout=SANITY_TIMEOUT,
     )
 
