@@ -14,14 +14,18 @@ from .scenario import WITH_WITNESSES, Fault, as_witness, written
 from .search import search
 
 
+def with_a_witness(places, k, *faults):
+    """The last member is the witness."""
+    scenario = written(places, k, *faults)
+    return dataclasses.replace(scenario, members=(*scenario.members[:-1], as_witness(scenario.members[-1])))
+
+
 def two_servers_and_a_witness(*faults):
-    scenario = written("Ax Bx Cx", 1, *faults)
-    return dataclasses.replace(scenario, members=(*scenario.members[:2], as_witness(scenario.members[2])))
+    return with_a_witness("Ax Bx Cx", 1, *faults)
 
 
 def two_cities_and_a_witness(*faults):
-    scenario = written("Ax Ay Bx By Cx", 2, *faults)
-    return dataclasses.replace(scenario, members=(*scenario.members[:4], as_witness(scenario.members[4])))
+    return with_a_witness("Ax Ay Bx By Cx", 2, *faults)
 
 
 def with_sidecars(acknowledgement, *faults):
@@ -84,3 +88,13 @@ def test_ten_thousand_generated_histories():
 def test_situation_needs_no_operator(scenario, promotions):
     ended = history.run(scenario)
     assert (ended.failure, ended.promotions, ended.actions) == ("", promotions, ()), ended.describe()
+
+
+@pytest.mark.parametrize(
+    ("places", "level"), [("Ax Bx By Bz", "city"), ("Ax Ay Az Aw", "host")], ids=["without its journal", "with it"]
+)
+def test_old_primary_that_a_switchover_may_have_demoted_stays_registered(places, level):
+    faults = (Fault("switch_over", "db2"), Fault("isolate", "db1", value=level, lasts=14, after=5, at_change=14))
+    ended = history.run(with_a_witness(places, 2, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ()), ended.describe()
+    assert any(event.text == "writes record 2.2: k=2 of db1, db3, db4" for event in ended.events), ended.describe()
