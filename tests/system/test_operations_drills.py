@@ -17,6 +17,7 @@ BREAKS = {
     "trusts_any_commit": "released",
     "never_loaded": "renewed",
     "no_switchover": "switchover",
+    "no_suspension": "unnoticed",
     "keepers_not_restarted": "updated",
 }
 
@@ -30,8 +31,10 @@ def test_drill_passes(name):
     assert status == 0, report["reasons"]
 
 
-@pytest.mark.parametrize(("name", "mutant"), [(name, each) for name in DRILLS for each in DRILLS[name].mutants])
-def test_mutant_is_found(name, mutant):
+@pytest.mark.parametrize(
+    ("name", "mutant", "check"), [(name, each, BREAKS[each]) for name in DRILLS for each in DRILLS[name].mutants]
+)
+def test_mutant_is_found(name, mutant, check):
     status, report = drill(f"SCENARIO={name}", f"MUTANT={mutant}")
     assert status
-    assert BREAKS[mutant] in [each["name"] for each in report["rounds"][0]["checks"] if not each["holds"]]
+    assert check in [each["name"] for each in report["rounds"][0]["checks"] if not each["holds"]]
