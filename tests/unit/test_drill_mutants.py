@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import importlib
 import inspect
 import pkgutil
 from typing import Any
@@ -10,7 +11,9 @@ from typing import Any
 import pytest
 
 from drills.backup import broken, broken_restore
+from drills.core import service_mutant
 from drills.reconcile import mutants
+from lab.config import CHECKOUT
 
 
 def patches_of(drill: str, name: str) -> list[mutants.Patch]:
@@ -51,3 +54,24 @@ def test_patch_target_exists_and_replacement_accepts_its_keywords(drill: str, na
         assert callable(replacement) == callable(target), f"{attribute}: only one of target and replacement is callable"
         if callable(target):
             assert rejected_keywords(target, replacement) == [], attribute
+
+
+def service_mutants() -> set[service_mutant.Mutant]:
+    """Return those that any module of the drills defines, as a constant or in a table."""
+    found = set()
+    for file in CHECKOUT.glob("drills/**/*.py"):
+        if "service_mutant" in file.read_text():
+            module = importlib.import_module(".".join(file.relative_to(CHECKOUT).with_suffix("").parts))
+            for value in vars(module).values():
+                candidates = value.values() if isinstance(value, dict) else [value]
+                found |= {each for each in candidates if isinstance(each, service_mutant.Mutant)}
+    return found
+
+
+def test_every_service_mutant_matches_the_library_once() -> None:
+    found = service_mutants()
+    assert found
+    for mutant in found:
+        text = (CHECKOUT / "plugins/module_utils" / mutant.path).read_text()
+        assert text.count(mutant.old) == 1, mutant
+        compile(text.replace(mutant.old, mutant.new), mutant.path, "exec")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How the drill gray_failures judges, and that its mutants fit the library."""
+"""How the drill gray_failures judges."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import pytest
 
 from drills.gray import judge, run
 from drills.registry import DRILLS
-from lab.config import CHECKOUT
 
 
 @pytest.mark.parametrize(("commits", "gap"), [([1, 9, 21, 29], 12), ([1, 9], 21), ([25, 29], 15)])
@@ -35,8 +34,3 @@ def test_anything_but_one_proven_move_fails(proofs):
 def test_only_the_semi_sync_layouts_get_haproxy():
     assert DRILLS[run.NAME].environment({})["LAB_HAPROXY"] == "yes"
     assert "LAB_HAPROXY" not in DRILLS[run.NAME].environment({}, ["innodb_cluster"])
-
-
-@pytest.mark.parametrize("mutant", run.MUTANTS.values(), ids=list(run.MUTANTS))
-def test_mutant_matches_the_library_once(mutant):
-    assert (CHECKOUT / "plugins/module_utils" / mutant.path).read_text().count(mutant.old) == 1

@@ -25,7 +25,6 @@ from ansible_collections.lossless.mysql_ha.tests.unit.fake_time import replace_t
 from drills.errors import DrillError
 from drills.week import growth, jobs, judge, old_records, run, samples, schedule, stage
 from drills.week.record import Incident, Record, Sample
-from lab.config import CHECKOUT
 from lab.errors import LabError
 from lab.faults import FAULTS
 
@@ -147,10 +146,8 @@ def test_unfinished_run_leaves_plots_and_json(tmp_path, record):
 
 
 @pytest.mark.parametrize("mutant", run.MUTANTS.values(), ids=run.MUTANTS)
-def test_mutant_fits_the_library(mutant):
-    text = (CHECKOUT / "plugins/module_utils" / mutant.path).read_text()
-    assert text.count(mutant.old) == 1 and mutant.check in judge.TITLES
-    compile(text.replace(mutant.old, mutant.new), mutant.path, "exec")
+def test_mutant_names_a_check(mutant):
+    assert mutant.check in judge.TITLES
 
 
 def test_manager_reads_the_old_records(tmp_path):

@@ -11,7 +11,6 @@ import pytest
 from drills.distance import judge, mutants, run
 from drills.distance.judge import Record
 from drills.programs import findings
-from lab.config import CHECKOUT
 
 CUT, HEALED = 100.0, 120.0
 UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
@@ -114,9 +113,6 @@ def test_rows_that_only_a_replica_has(extra: Any, holds: Optional[bool]) -> None
 
 
 @pytest.mark.parametrize("drill", run.DRILLS)
-def test_every_drill_has_a_mutant_that_fits_the_source(drill: str) -> None:
+def test_every_drill_has_a_mutant_that_names_a_check(drill: str) -> None:
     assert mutants.of(drill)
-    for mutant in (mutants.MUTANTS[name] for name in mutants.of(drill)):
-        source = (CHECKOUT / "plugins" / "module_utils" / mutant.path).read_text()
-        assert source.count(mutant.old) == 1 and mutant.check in judge.TITLES
-        compile(source.replace(mutant.old, mutant.new), mutant.path, "exec")
+    assert {mutants.MUTANTS[name].check for name in mutants.of(drill)} <= set(judge.TITLES)
