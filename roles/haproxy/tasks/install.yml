@@ -29,7 +29,9 @@
   register: __haproxy_installed
   changed_when: true
   # Check mode installs no python3-apt and does not update the package index, which a new host may both lack.
-  failed_when: __haproxy_installed is failed and not (ansible_check_mode and __haproxy_installed.msg is search('No package matching|python3-apt'))
+  failed_when:
+    - __haproxy_installed is failed
+    - not (ansible_check_mode and __haproxy_installed.msg | default('') is search('No package matching|python3-apt'))
   when: ansible_facts.os_family == 'Debian' and __haproxy_host.missing_packages | length > 0
 
 # Debian enables it on installation. A service that was there before belongs to the host's owner.

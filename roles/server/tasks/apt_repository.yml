@@ -30,11 +30,17 @@
         components: "{{ __server_repository.component }}"
         signed_by: "{{ __server_repository.key }}"
       register: __server_apt_entry
-      failed_when: __server_apt_entry is failed and 'Could not fetch' not in __server_apt_entry.msg
+      # Not failed_when, which does not see the message if the module raises an exception, as in ansible-core 2.22.
+      ignore_errors: true
+
+    - name: Repository | Stop at any error but a failed download of the key
+      ansible.builtin.fail:
+        msg: "Cannot change the apt entry {{ __server_repository.name }} on {{ inventory_hostname }}: {{ __server_apt_entry.msg }}"
+      when: __server_apt_entry is failed and 'Could not fetch' not in __server_apt_entry.msg
 
     - name: Repository | Do without the vendor's server
       ansible.builtin.include_tasks: apt_stored_key.yml
-      when: "'Could not fetch' in __server_apt_entry.msg | default('')"
+      when: __server_apt_entry is failed
 
     - name: Repository | Refuse an existing entry of another series
       ansible.builtin.fail:

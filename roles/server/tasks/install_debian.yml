@@ -38,5 +38,7 @@
     PERCONA_TELEMETRY_DISABLE: "1"
   register: __server_apt
   changed_when: true
-  failed_when: __server_apt is failed and not (ansible_check_mode and __server_apt.msg is search(__server_apt_unprepared))
+  failed_when:
+    - __server_apt is failed
+    - not (ansible_check_mode and __server_apt.msg | default('') is search(__server_apt_unprepared))
   when: __server_packages_found.missing_packages | length > 0

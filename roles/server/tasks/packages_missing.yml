@@ -15,7 +15,9 @@
     name: "{{ server_install }}"
     state: present
   register: __server_package_result
-  failed_when: __server_package_result is failed and not (ansible_check_mode and __server_package_result.msg is search(__server_apt_unprepared))
+  failed_when:
+    - __server_package_result is failed
+    - not (ansible_check_mode and __server_package_result.msg | default('') is search(__server_apt_unprepared))
   when: not __server_without_module
   vars: &family
     __server_without_module: >-

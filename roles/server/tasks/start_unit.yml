@@ -25,4 +25,5 @@
   ansible.builtin.import_tasks: start_failed.yml
   vars:
     __server_start_error: "{{ __server_awaited.stderr | default(__server_started.msg | default('')) }}"
-  when: __server_started.msg is defined or __server_awaited.rc | default(0) != 0
+  # A module that raises an exception leaves neither msg nor status.
+  when: __server_started.msg is defined or __server_started.status is not defined or __server_awaited.rc | default(0) != 0

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tasks that tolerate a failure also cope with a module that raises an exception, which leaves failed_when no msg."""
+
+from __future__ import annotations
+
+import subprocess
+import zlib
+
+import pytest
+import yaml
+
+from lab import ansible_core
+from lab.config import CHECKOUT
+
+STUB = """\
+from ansible.module_utils.basic import AnsibleModule
+
+AnsibleModule._load_params = lambda self: setattr(self, "params", {})
+module = AnsibleModule({})
+"""
+DOWNLOAD = "'Could not fetch signed_by key: refused'"
+RAISES = pytest.mark.skipif(ansible_core.selected() == ansible_core.OLDEST, reason="its modules do not raise here")
+
+
+def run(tmp_path, file, module, statement, included, variables):
+    """Run a task file of the role server with a stub for the module, and one for the file that it then includes."""
+    # The tests pack a module only once for each name.
+    stub = f"stub_{zlib.crc32(statement.encode())}"
+    (tmp_path / "library").mkdir()
+    (tmp_path / f"library/{stub}.py").write_text(STUB + statement)
+    tasks = (CHECKOUT / "roles/server/tasks" / file).read_text().replace(f"ansible.builtin.{module}:", f"{stub}:")
+    # The first task only reads from the host.
+    play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": yaml.safe_load(tasks)[1:]}
+    (tmp_path / "play.yml").write_text(yaml.safe_dump([play]))
+    (tmp_path / included).write_text("- debug: {msg: was included}")
+    command = [ansible_core.program("ansible-playbook"), "-i", "localhost,", "-c", "local", tmp_path / "play.yml"]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
+    return done.returncode, done.stdout + done.stderr
+
+
+def add_repository(tmp_path, statement):
+    repository = dict.fromkeys(("name", "uri", "suite", "component", "key"), "mysql")
+    variables = {"__server_apt_entries": {"stdout_lines": []}, "__server_repository": repository}
+    return run(tmp_path, "apt_repository.yml", "deb822_repository", statement, "apt_stored_key.yml", variables)
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [f"module.fail_json(msg={DOWNLOAD})", pytest.param(f"raise RuntimeError({DOWNLOAD})", marks=RAISES)],
+    ids=["fails", "raises"],
+)
+def test_stored_key_is_used_if_the_download_fails(tmp_path, statement):
+    status, output = add_repository(tmp_path, statement)
+    assert status == 0 and "was included" in output, output
+
+
+def test_any_other_error_of_the_apt_entry_stops_the_host(tmp_path):
+    status, output = add_repository(tmp_path, "module.fail_json(msg='disk full')")
+    assert status and "mysql on localhost: disk full" in output and "was included" not in output, output
+
+
+def test_start_that_raises_is_reported_as_failed(tmp_path):
+    variables = {"__server_unit": "mysql"}
+    _status, output = run(tmp_path, "start_unit.yml", "systemd_service", "1 / 0", "start_failed.yml", variables)
+    assert '"was included"' in output, output
