@@ -205,6 +205,7 @@ releases:
           acknowledgement, so writes waited for an operator.
         - server - a ``server_memory_fraction`` of 60 asked for 60 times the memory. It is refused; write ``0.6`` or
           ``60%``.
+        - server - with ansible-core 2.19 or later, an exception in the module that starts mysqld was not reported.
         - server - after a package such as ``libmariadb3`` had repointed ``my.cnf``, mysqld restarted writable and without
           GTIDs.
         - server - loading a renewed certificate could fail after a stalled TLS handshake had been killed.
