@@ -15,11 +15,11 @@ from lab.config import CHECKOUT
 STUB = """\
 from ansible.module_utils.basic import AnsibleModule
 
-AnsibleModule._load_params = lambda self: setattr(self, "params", {})
-module = AnsibleModule({})
+options = "name state enabled types uris suites components signed_by".split()
+module = AnsibleModule({each: {"type": "raw"} for each in options})
 """
 DOWNLOAD = "'Could not fetch signed_by key: refused'"
-RAISES = pytest.mark.skipif(ansible_core.selected() == ansible_core.OLDEST, reason="its modules do not raise here")
+RAISES = pytest.mark.skipif(ansible_core.selected() == ansible_core.OLDEST, reason="its deb822_repository never raises")
 
 
 def run(tmp_path, file, module, statement, included, variables):
