@@ -16,26 +16,36 @@ STUB = """\
 from ansible.module_utils.basic import AnsibleModule
 
 options = "name state enabled types uris suites components signed_by".split()
-module = AnsibleModule({each: {"type": "raw"} for each in options})
+module = AnsibleModule({each: {"type": "raw"} for each in options}, supports_check_mode=True)
 """
 DOWNLOAD = "'Could not fetch signed_by key: refused'"
 RAISES = pytest.mark.skipif(ansible_core.selected() == ansible_core.OLDEST, reason="its deb822_repository never raises")
 
 
-def run(tmp_path, file, module, statement, included, variables):
-    """Run a task file of the role server with a stub for the module, and one for the file that it then includes."""
+def write_stub(tmp_path, statement):
     # The tests pack a module only once for each name.
     stub = f"stub_{zlib.crc32(statement.encode())}"
-    (tmp_path / "library").mkdir()
+    (tmp_path / "library").mkdir(exist_ok=True)
     (tmp_path / f"library/{stub}.py").write_text(STUB + statement)
-    tasks = (CHECKOUT / "roles/server/tasks" / file).read_text().replace(f"ansible.builtin.{module}:", f"{stub}:")
-    # The first task only reads from the host.
-    play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": yaml.safe_load(tasks)[1:]}
+    return stub
+
+
+def run_tasks(tmp_path, tasks, variables, *options):
+    play = {"hosts": "localhost", "gather_facts": False, "vars": variables, "tasks": tasks}
     (tmp_path / "play.yml").write_text(yaml.safe_dump([play]))
-    (tmp_path / included).write_text("- debug: {msg: was included}")
-    command = [ansible_core.program("ansible-playbook"), "-i", "localhost,", "-c", "local", tmp_path / "play.yml"]
+    program = ansible_core.program("ansible-playbook")
+    command = [program, "-i", "localhost,", "-c", "local", *options, tmp_path / "play.yml"]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
     return done.returncode, done.stdout + done.stderr
+
+
+def run(tmp_path, file, module, statement, included, variables):
+    """Run a task file of the role server with a stub for the module, and one for the file that it then includes."""
+    stub = write_stub(tmp_path, statement)
+    tasks = (CHECKOUT / "roles/server/tasks" / file).read_text().replace(f"ansible.builtin.{module}:", f"{stub}:")
+    (tmp_path / included).write_text("- debug: {msg: was included}")
+    # The first task only reads from the host.
+    return run_tasks(tmp_path, yaml.safe_load(tasks)[1:], variables)
 
 
 def add_repository(tmp_path, statement):
@@ -63,3 +73,21 @@ def test_start_that_raises_is_reported_as_failed(tmp_path):
     variables = {"__server_unit": "mysql"}
     _status, output = run(tmp_path, "start_unit.yml", "systemd_service", "1 / 0", "start_failed.yml", variables)
     assert '"was included"' in output, output
+
+
+def test_check_mode_tolerates_an_unknown_package_but_no_exception(tmp_path):
+    files = ("haproxy/tasks/install.yml", "server/tasks/install_debian.yml", "server/tasks/packages_missing.yml")
+    installs = [
+        {key: task[key] for key in ("register", "failed_when")}
+        for file in files
+        for task in yaml.safe_load((CHECKOUT / "roles" / file).read_text())
+        if "ansible_check_mode" in str(task.get("failed_when"))
+    ]
+    unknown = write_stub(tmp_path, "module.fail_json(msg='No package matching x is available')")
+    raising = write_stub(tmp_path, "1 / 0")
+    tasks = [{**each, unknown: {}} for each in installs]
+    tasks += [{**each, raising: {}, "ignore_errors": True} for each in installs]
+    variables = yaml.safe_load((CHECKOUT / "roles/server/vars/main.yml").read_text())
+    status, output = run_tasks(tmp_path, tasks, variables, "--check")
+    assert len(installs) == 3 and status == 0 and "ignored=3" in output, output
+    assert "failed_when_result" in output and "has no attribute" not in output, output
