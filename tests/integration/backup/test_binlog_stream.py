@@ -113,6 +113,7 @@ def test_archive_matches_source_after_network_faults_and_kills(lossless: Any, tm
     assert [each["reason"] for each in service.entries("epoch")] == ["start"]
 
 
+@pytest.mark.long
 def test_archiver_without_read_timeout_stalls_on_dead_connection(lossless: Any, tmp_path: Path) -> None:
     """The mutant of the test above."""
     primary = lossless.servers[0]

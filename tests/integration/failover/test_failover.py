@@ -154,8 +154,8 @@ def long(*points: str) -> list[Any]:
 
 @pytest.mark.parametrize(
     "point",
-    ["freeze:after", "term:after"]
-    + long("arm:after", "open:after")
+    ["freeze:after"]
+    + long("arm:after", "open:after", "term:after")
     + long("lock:after", "freeze:before", "apply:after", "acknowledgers:after", "term:before", "verify:before"),
 )
 def test_killed_failover_is_resumed(lossless: Any, point: str) -> None:

@@ -52,7 +52,7 @@ def test_failover_waits_for_one_long_alter(lossless: Any) -> None:
 @pytest.mark.parametrize(
     ("holds", "statement"),
     [
-        (("FLUSH TABLES WITH READ LOCK",), "UPDATE app.entry SET a = a + 1"),
+        pytest.param(("FLUSH TABLES WITH READ LOCK",), "UPDATE app.entry SET a = a + 1", marks=pytest.mark.long),
         (("START TRANSACTION", "SELECT * FROM app.entry"), "ALTER TABLE app.entry ADD COLUMN c INT"),
         pytest.param(
             ("START TRANSACTION", "SELECT * FROM app.entry FOR SHARE"),
