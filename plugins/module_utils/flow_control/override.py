@@ -47,7 +47,10 @@ class Override:
         if value != current:
             if value != own:
                 self._record(own, [current, value])
-            session.execute(f"SET GLOBAL {self.variable} = %s", (value,), within=_WITHIN)
+            # If the operator has set another value since it was read, that stays, and the next call finds it.
+            name = f"@@GLOBAL.{self.variable}"
+            statement = f"SET GLOBAL {self.variable} = CAST(IF({name} = %s, %s, {name}) AS UNSIGNED)"
+            session.execute(statement, (current, value), within=_WITHIN)
         if value == own:
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(self._path)

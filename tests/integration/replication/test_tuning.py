@@ -55,6 +55,33 @@ def test_another_process_restores_the_operators_delay(lossless, tmp_path, meanwh
     primary.sql(f"SET GLOBAL {DELAY} = 0")
 
 
+@pytest.mark.parametrize("variable", [DELAY, "binlog_transaction_compression", "max_user_connections"])
+def test_override_can_set_each_type_of_variable(lossless, tmp_path, variable):
+    primary, override = lossless.servers[0], Override(variable, str(tmp_path))
+    before = primary.value(f"@@GLOBAL.{variable}")
+    wanted = 1 - before if variable == "binlog_transaction_compression" else before + 500
+    with pool_of(*members_of(lossless)) as pool:
+        override.set(pool.session("s1"), lambda _own: wanted)
+        assert primary.value(f"@@GLOBAL.{variable}") == wanted
+        override.restore(lambda: pool.session("s1"))
+    assert primary.value(f"@@GLOBAL.{variable}") == before
+
+
+def test_delay_that_the_operator_sets_during_an_override_stays(lossless, tmp_path):
+    primary, override = lossless.servers[0], Override(DELAY, str(tmp_path))
+
+    def overtaken(own):
+        primary.sql(f"SET GLOBAL {DELAY} = 0")
+        return own * 10
+
+    primary.sql(f"SET GLOBAL {DELAY} = 50")
+    with pool_of(*members_of(lossless)) as pool:
+        override.set(pool.session("s1"), overtaken)
+        override.restore(lambda: pool.session("s1"))
+    assert primary.value(f"@@{DELAY}") == 0
+    assert not list(tmp_path.iterdir())
+
+
 def test_poller_counts_backlogs_and_leaves_out_who_does_not_answer(lossless):
     (s1, s2, s3), members = lossless.servers, members_of(lossless)
     members.append(dataclasses.replace(members[2], name="down", port=1))
