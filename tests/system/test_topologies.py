@@ -436,7 +436,7 @@ def support_bundle(stage):
 @case
 def uninstall(stage):
     """``test_uninstall.py`` runs it to its end."""
-    done = stage.attempt("uninstall", "--check", mysql_ha_uninstall="lab")
+    done = stage.attempt("uninstall", "--check", mysql_ha_uninstall="orders")
     assert not done.status and "disable semi-sync" in done.output
 
 
