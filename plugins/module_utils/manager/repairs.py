@@ -119,9 +119,11 @@ class Repairs:
         return self._run_automatic(cluster, asked, lambda _config, _request: "")
 
     def _check_closed_primary(self, cluster: WatchedCluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Make a restarted primary writable, in a worker thread, if its own host has not."""
+        """Make a restarted or demoted primary writable, in a worker thread, if its own host has not."""
         term, config = cluster.view.watched.term, cluster.config
-        if term is None or not found.closed or found.turned or not auto_repair.can_make_writable(term, tick.answers):
+        # An unfinished failover is completed instead, except with k = n: a new primary would lack a semi-sync replica.
+        complete = found.turned and term is not None and term.k < term.n
+        if term is None or not found.closed or complete or not auto_repair.can_make_writable(term, tick.answers):
             cluster.opening = (0, math.inf)
             return
         refused, due = cluster.opening
@@ -137,14 +139,14 @@ class Repairs:
             self._submit(functools.partial(self._reopen, cluster, found.primary, refused))
 
     def _reopen(self, cluster: WatchedCluster, primary: str, refused: int) -> None:
-        asked = MemberOperation(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
+        asked = MemberOperation(primary, REOPEN, MANAGER, "it is read-only, and no other server was promoted")
         why = self._run_automatic(cluster, asked, self._is_due)
         cluster.opening = (
             refused + 1,
             self._clock() + auto_repair.retry_delay(refused + 1, auto_repair.REOPEN_RETRY_MAX),
         )
         if why and not refused:
-            self._log(WARNING, f"{cluster.config.name}: {primary} was restarted and is not writable yet: {why}")
+            self._log(WARNING, f"{cluster.config.name}: {primary} is not writable yet: {why}")
 
     def _run_automatic(self, cluster: WatchedCluster, asked: MemberOperation, is_due: IsDue) -> str:
         """Run an automatic member operation if it can start now. Return why it was not done, or an empty string."""

@@ -251,6 +251,8 @@ class StepExecutor:
         self._guard(self._revision(session) == previous, session, "the membership record changed")
         schema.write_term(session, row, within=self._options.statement)
         self._guard(self._revision(session) == row.revision, session, "another membership record is in force")
+        if step.remove_source:
+            self._remove_source(session, state, self._errant(situation))
 
     def _do_AllowWrites(
         self, step: steps.AllowWrites, session: Session, state: ServerState, situation: Situation

@@ -49,7 +49,16 @@ from ..topology import reattachment
 from ..topology.diagnose import primary_of_record
 from ..topology.durability import RPO_SUSPENDED, availability_risks, format_acknowledgement
 from . import last_server, refusals, steps, witness_plan
-from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, apply_standby, find_primary
+from .situation import (
+    DesiredState,
+    Primary,
+    Situation,
+    account_of,
+    apply_out_of_service,
+    apply_standby,
+    find_primary,
+    is_demoted,
+)
 from .steps import Step
 
 LAG_ALLOWED = 100
@@ -614,10 +623,13 @@ class Planner:
 
     # --- the membership record ---------------------------------------------------------------------------------------
     def _record_after_unacknowledged(self) -> Optional[Decision]:
-        """Write a new record if the primary has restarted or counted unacknowledged commits since the last one."""
+        """Write a new record if the primary has restarted, was demoted, or has counted unacknowledged commits."""
         if self.term is None:
             raise defect("no membership record")
         own = self.primary
+        if is_demoted(own, self.term):
+            step = self._write_record(set(self.registered), self._k, f"the switchover from {own.name} was abandoned")
+            return dataclasses.replace(step, remove_source=True) if isinstance(step, steps.WriteTerm) else step
         what = ""
         if self.term.written_at and self.term.written_at < own.clock - own.uptime:
             what = f"{own.name} was restarted"

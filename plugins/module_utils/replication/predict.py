@@ -113,7 +113,8 @@ def _state(situation: Situation, desired: DesiredState, step: Step, state: Serve
         )
         return change(state, semi_sync=semi)
     if isinstance(step, steps.WriteTerm):
-        return change(state, term=change(step.row, written_at=state.clock))
+        detached = change(state, receiver=None, applier=None, channels=()) if step.remove_source else state
+        return change(detached, term=change(step.row, written_at=state.clock))
     if isinstance(step, steps.StopAcknowledging):
         receiver = state.receiver
         if receiver and not step.restart:

@@ -5,8 +5,11 @@ A primary starts read-only, and crash recovery may have committed unacknowledged
 stages of convergence (``plan.Planner``) that deal with that: enough semi-sync replicas confirm that none was promoted,
 semi-sync is enabled, k replicas receive everything, the membership record is written, and writes are allowed.
 
-No other server is changed: semi-sync replicas reconnect by themselves, and with fewer than k there is nothing to do
-yet. A primary that was made read-only while it ran is left unchanged, because that was deliberate.
+Semi-sync replicas reconnect by themselves, and with fewer than k there is nothing to do yet. Only those that an
+abandoned promotion has taken from the primary are changed.
+
+A primary that was made read-only while it ran is left unchanged, because that was deliberate. The exception is one that
+a switchover had already demoted when its target failed: it is treated like a restarted one.
 """
 
 from __future__ import annotations
@@ -20,7 +23,7 @@ from ..server.state import Member, ServerState, TermRow
 from ..topology import lineage
 from . import refusals, steps
 from .plan import Decision, Planner, Settled
-from .situation import DesiredState, Situation, find_primary
+from .situation import DesiredState, Situation, find_primary, is_demoted
 
 REOPEN = "reopen"
 """The name of this operation. Those that an operator can request are in ``member.py``."""
@@ -44,7 +47,7 @@ def next_step(situation: Situation, desired: DesiredState) -> Decision:
         raise defect("the primary is unreachable, but no reason was given")
     if own.writable and not own.fenced:
         return Settled(primary.name)
-    if own.fenced or not (restarted_since(own, term) or _half_open(own, term)):
+    if own.fenced or not (restarted_since(own, term) or _half_open(own, term) or is_demoted(own, term)):
         return refuse(
             "closed_by_hand",
             f"{own.name} was made read-only or offline while it was running, not by a restart",
@@ -95,6 +98,7 @@ class _ReopenPlanner(Planner):
     def decide(self) -> Decision:
         for stage in (
             self._disable_replica_side,
+            self._take_back_replicas,
             lambda: self._enable_semi_sync(self._k),
             self._record_after_unacknowledged,
             self._allow_writes,
@@ -109,6 +113,23 @@ class _ReopenPlanner(Planner):
         if own.semi_sync.replica_enabled:
             return steps.StopAcknowledging(own.name, own.server_uuid, "it is the primary", restart=False)
         return None
+
+    def _take_back_replicas(self) -> Optional[Decision]:
+        """Re-point the replicas that an abandoned promotion has taken, if the primary cannot commit without them.
+
+        All semi-sync replicas must be reachable, so that no promotion can be hidden.
+        """
+        registered = [s for s in self.replicas if self._may_acknowledge(s)]
+        if len(self._active()) >= self._k or len(registered) < len(self.registered):
+            return None
+        intact = [s for s in registered if not self._needs_clone(s)]
+        taken = [s for s in intact if self._wrong_source(s)]
+        return (
+            next(filter(None, map(self._disable_misplaced_semi_sync_on, taken)), None)
+            or self._attach(taken)
+            or self._connect(intact, self._k)
+            or self._acknowledge(intact)
+        )
 
     def _write_record(self, uuids: set[str], k: int, what: str, also: Iterable[ServerState] = ()) -> Decision:
         """Write the record, waiting only for the required number of replicas that have the least to catch up."""

@@ -8,7 +8,7 @@ from typing import Any, Mapping, Optional
 
 from ..gtid import EMPTY, GtidSet
 from ..server.accounts import replication_user
-from ..server.state import Member, Observation, ServerState, TermRow
+from ..server.state import OFF, Member, Observation, ServerState, TermRow
 from ..server.unfit_tables import UnfitTables
 from ..topology import standby
 from ..topology.diagnose import primary_of_record
@@ -177,6 +177,15 @@ def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primar
     chosen = min(full, key=lambda n: (n != desired.primary, n not in promotable, -priority[n], order.index(n)))
     why = "all servers are empty" if not states[chosen].executed else "it has every transaction of the others"
     return Primary(chosen, states[chosen].server_uuid, why)
+
+
+def is_demoted(primary: ServerState, term: TermRow) -> bool:
+    """Return whether an abandoned switchover has left the primary read-only, as a stopped replica of another member."""
+    receiver = primary.receiver
+    if primary.writable or receiver is None or receiver.state != OFF or not primary.received <= primary.executed:
+        return False
+    others = (member for member in term.members if member.server_uuid != primary.server_uuid)
+    return any(member.listens_at(receiver.source_host, receiver.source_port) for member in others)
 
 
 def apply_standby(desired: DesiredState, primary: str) -> DesiredState:

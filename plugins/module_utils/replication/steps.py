@@ -355,7 +355,8 @@ class WriteTerm:
 
     ``row.no_tx_base`` is the observed counter of unacknowledged commits. The executor reads it before and after that
     wait, and writes only if it is unchanged. ``holders``: the names of the members of ``row`` that must have
-    everything.
+    everything. ``remove_source``: then remove the primary's own replication channel. Until the record is written, that
+    channel is the only sign that it is due (``situation.is_demoted``).
     """
 
     name: str
@@ -363,13 +364,14 @@ class WriteTerm:
     row: TermRow
     holders: tuple[str, ...]
     what: str
+    remove_source: bool = False
 
     @property
     def sentence(self) -> str:
         return (
             f"once {', '.join(self.holders)} received all commits of {self.name}, write"
             f" membership record {self.row.term}.{self.row.revision}: {self.what}"
-        )
+        ) + (f"; then remove the replication channel of {self.name}" if self.remove_source else "")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import signal
@@ -90,6 +91,28 @@ def test_manager_completes_the_promotion_of_a_killed_module(journalled: Any, wat
     assert [writable(s) for s in (s1, s2, s3)] == [False, True, False]
     s2.sql("INSERT INTO app.ledger VALUES (3, 30)")
     eventually(lambda: rows(s1) == rows(s2) == rows(s3) == [1, 2, 3])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("point", "crashed"), [("demote:after", 1), ("arm:after", 0)], ids=["target", "old primary"])
+def test_manager_reopens_the_primary_of_an_abandoned_switchover_with_k_2(
+    lossless: Any, tmp_path: Path, point: str, crashed: int
+) -> None:
+    cluster, failover = lossless(3, k=2)
+    s1, s2, s3 = cluster.servers
+    make_account(s1)
+    s1.sql(*TABLE)
+    run_id = killed(failover, point, mode="planned", primary="s2")
+    cluster.servers[crashed].kill()
+    assert failover(mode="emergency")["failed"] and ended(failover, run_id)
+    cluster.servers[crashed].start()
+    assert not any(writable(s) for s in cluster.servers) and not s2.sql("SHOW REPLICA STATUS")
+    with contextlib.closing(Watching(cluster, tmp_path)) as found:
+        eventually(lambda: writable(s1))
+        assert not s1.sql("SHOW REPLICA STATUS"), found.lines
+    s1.sql("INSERT INTO app.ledger VALUES (3, 30)")
+    eventually(lambda: rows(s1) == rows(s2) == rows(s3) == [1, 2, 3])
+    assert (s1.status("Rpl_semi_sync_source_clients"), s2.variable("rpl_semi_sync_source_enabled")) == ("2", "OFF")
 
 
 @pytest.mark.parametrize("point", ["freeze:after", pytest.param("arm:after", marks=pytest.mark.long)])

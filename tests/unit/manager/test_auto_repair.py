@@ -93,12 +93,28 @@ FOLLOWS = Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uui
         (PollFailure("db2", 0.0, 0.1, "refused", "connection refused"), FOLLOWS, False),
         (CLOSED, dataclasses.replace(FOLLOWS, replica_enabled=False), False),
         (CLOSED, dataclasses.replace(FOLLOWS, receiver="CONNECTING"), False),
-        (CLOSED, dataclasses.replace(FOLLOWS, source_uuid=uuid(1)), False),
+        (CLOSED, dataclasses.replace(FOLLOWS, source_uuid=uuid(1)), True),  # it is taken back first
         (CLOSED, dataclasses.replace(FOLLOWS, server_uuid=uuid(1)), False),
     ],
 )
 def test_read_only_primary_may_become_writable_with_k_replicas(primary: Any, replica: Any, opens: bool) -> None:
     assert can_make_writable(TERM, {"db2": primary, "db3": replica}) is opens
+
+
+@pytest.mark.parametrize(
+    ("other", "opens"),
+    [
+        (dataclasses.replace(FOLLOWS, receiver="", source_uuid=""), True),
+        (dataclasses.replace(FOLLOWS, source_uuid=uuid(4)), True),
+        (dataclasses.replace(FOLLOWS, receiver="OFF"), False),
+    ],
+    ids=["without a source", "with another source", "stopped"],
+)
+def test_read_only_primary_takes_a_replica_back_only_if_all_are_reachable(other: Any, opens: bool) -> None:
+    term = dataclasses.replace(TERM, members=(registered(2), registered(3), registered(4)), k=2)
+    fourth = dataclasses.replace(FOLLOWS, name="db4", server_uuid=uuid(4))
+    assert can_make_writable(term, {"db2": CLOSED, "db3": other, "db4": fourth}) is opens
+    assert not can_make_writable(term, {"db2": CLOSED, "db3": other})
 
 
 # --- manually stopped receivers --------------------------------------------------------------------------------------

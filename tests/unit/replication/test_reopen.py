@@ -76,6 +76,14 @@ def test_primary_stays_read_only_with_fewer_than_k_replicas() -> None:
     assert not world.p.writable
 
 
+def test_site_asks_for_a_removed_replica_without_which_the_primary_cannot_reopen() -> None:
+    world, _desired = restarted(2, 2)
+    world.hosts[3].receiver = "OFF"
+    decision, _done = run(world, desired_state((1, 2), k=1))
+    assert codes(decision) == {"too_few_acknowledgers"}
+    assert "Put s3 back in the inventory" in decision.reasons[0].next_step
+
+
 def test_reopen_does_not_wait_for_a_lagging_replica() -> None:
     world, desired = restarted()
     world.hosts[2].got = 0

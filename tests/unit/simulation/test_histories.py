@@ -168,6 +168,23 @@ def test_old_primary_that_was_cut_off_during_a_switchover_rejoins() -> None:
     assert any(event.who == "keeper db1" and "missed the failover" in event.text for event in ended.events)
 
 
+@pytest.mark.parametrize(
+    ("kind", "server", "change"),
+    [
+        pytest.param("crash", "db2", 14, id="the target, when the old primary is demoted"),
+        pytest.param("isolate", "db2", 16, id="the target, which keeps semi-sync enabled"),
+        pytest.param("crash", "db1", 6, id="the old primary, when the target has left it"),
+        pytest.param("crash", "db1", 12, id="the old primary, when both replicas have left it"),
+    ],
+)
+def test_writes_resume_when_a_server_that_failed_during_a_switchover_with_k_2_is_back(
+    kind: str, server: str, change: int
+) -> None:
+    faults = (Fault("switch_over", "db2"), Fault(kind, server, "host", lasts=8, after=5, at_change=change))
+    ended = history.run(written("Ax Ay Az", 2, *faults))
+    assert (ended.failure, ended.promotions, ended.actions) == ("", 0, ()), ended.describe()
+
+
 def test_promotion_completes_when_its_only_semi_sync_replica_is_back() -> None:
     faults = (Fault("cut_replication", lasts=25), Fault("power_off", "db3", "host", lasts=25, after=5, at_change=16))
     ended = history.run(written("Ax Ay Az", 1, *faults))
@@ -256,7 +273,8 @@ def test_removed_replica_is_needed_again_while_the_other_is_locked_out() -> None
     scenario = generate(43741)
     faults = tuple(scenario.faults[index] for index in (0, 1, 2, 4))
     ended = history.run(dataclasses.replace(scenario, faults=faults))
-    assert not ended.failure and "Put db5 back in the inventory" in ended.actions, ended.describe()
+    assert not ended.failure, ended.describe()
+    assert any(event.text == "writes record 2.3: k=1 of db4, db5" for event in ended.events), ended.describe()
 
 
 def test_thread_that_another_test_left_running_does_not_enter_virtual_time() -> None:
