@@ -128,13 +128,15 @@ def _off(term: TermRow, answers: Mapping[str, Answer]) -> list[Sample]:
 def can_make_writable(term: TermRow, answers: Mapping[str, Answer]) -> bool:
     """Return whether the primary can be made writable: reachable and read-only, with k semi-sync replicas connected.
 
-    With fewer, all must be reachable, and one must have been taken from the primary, as by an abandoned promotion.
+    With fewer, all must be reachable, and an abandoned promotion must have taken one of them or demoted the primary.
     """
     found = [answer for answer in answers.values() if isinstance(answer, Sample)]
     closed = any(a.server_uuid == term.primary_uuid and not a.writable and not a.offline for a in found)
     registered = [a for a in found if any(a.server_uuid == member.server_uuid for member in term.acknowledgers)]
     taken = any(not a.receiver or a.source_uuid not in ("", term.primary_uuid) for a in registered)
-    return closed and (0 < term.k <= len(_following(term, answers)) or (taken and len(registered) == term.n))
+    demoted = any(a.server_uuid == term.primary_uuid and a.receiver for a in found)
+    abandoned = (taken or demoted) and len(registered) == term.n
+    return closed and term.k > 0 and (term.k <= len(_following(term, answers)) or abandoned)
 
 
 def _following(term: TermRow, answers: Mapping[str, Answer]) -> set[str]:

@@ -117,19 +117,20 @@ class _ReopenPlanner(Planner):
     def _take_back_replicas(self) -> Optional[Decision]:
         """Re-point the replicas that an abandoned promotion has taken, if the primary cannot commit without them.
 
-        All semi-sync replicas must be reachable, so that no promotion can be hidden.
+        Every server that could have been promoted, also by force, must be reachable, so that no promotion is hidden.
         """
-        registered = [s for s in self.replicas if self._may_acknowledge(s)]
-        if len(self._active()) >= self._k or len(registered) < len(self.registered):
+        if self.term is None:
+            raise defect("no membership record")
+        candidates = {member.server_uuid for member in (*self.term.acknowledgers, *self.term.standbys)}
+        if len(self._active()) >= self._k or candidates - {s.server_uuid for s in self.others}:
             return None
-        intact = [s for s in registered if not self._needs_clone(s)]
-        taken = [s for s in intact if self._wrong_source(s)]
-        return (
-            next(filter(None, map(self._disable_misplaced_semi_sync_on, taken)), None)
-            or self._attach(taken)
-            or self._connect(intact, self._k)
-            or self._acknowledge(intact)
-        )
+        intact = [s for s in self.replicas if self._may_acknowledge(s) and not self._needs_clone(s)]
+        # Unless the primary was demoted, a replica that is merely stopped may have been stopped by an operator.
+        taken = intact if is_demoted(self.primary, self.term) else [s for s in intact if self._wrong_source(s)]
+        for state in taken:
+            if decision := self._disable_misplaced_semi_sync_on(state):
+                return decision
+        return self._attach(taken) or self._connect(intact, self._k) or self._acknowledge(intact)
 
     def _write_record(self, uuids: set[str], k: int, what: str, also: Iterable[ServerState] = ()) -> Decision:
         """Write the record, waiting only for the required number of replicas that have the least to catch up."""

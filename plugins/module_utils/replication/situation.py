@@ -180,12 +180,11 @@ def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primar
 
 
 def is_demoted(primary: ServerState, term: TermRow) -> bool:
-    """Return whether an abandoned switchover has left the primary read-only, as a stopped replica of another member."""
+    """Return whether an abandoned switchover has left the primary read-only, as a stopped replica of its target."""
     receiver = primary.receiver
     if primary.writable or receiver is None or receiver.state != OFF or not primary.received <= primary.executed:
         return False
-    others = (member for member in term.members if member.server_uuid != primary.server_uuid)
-    return any(member.listens_at(receiver.source_host, receiver.source_port) for member in others)
+    return any(member.listens_at(receiver.source_host, receiver.source_port) for member in term.acknowledgers)
 
 
 def apply_standby(desired: DesiredState, primary: str) -> DesiredState:

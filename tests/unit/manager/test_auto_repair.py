@@ -114,6 +114,7 @@ def test_read_only_primary_takes_a_replica_back_only_if_all_are_reachable(other:
     term = dataclasses.replace(TERM, members=(registered(2), registered(3), registered(4)), k=2)
     fourth = dataclasses.replace(FOLLOWS, name="db4", server_uuid=uuid(4))
     assert can_make_writable(term, {"db2": CLOSED, "db3": other, "db4": fourth}) is opens
+    assert can_make_writable(term, {"db2": dataclasses.replace(CLOSED, receiver="OFF"), "db3": other, "db4": fourth})
     assert not can_make_writable(term, {"db2": CLOSED, "db3": other})
 
 

@@ -371,6 +371,9 @@ class World:
             raise Blocked("the membership record")
         host.restarted = False
         yield
+        if step.remove_source:
+            host.source = 0
+            yield
 
     def _AllowWrites(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(host)

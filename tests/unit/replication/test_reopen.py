@@ -112,6 +112,38 @@ def test_manually_closed_primary_stays_read_only() -> None:
     assert not done
 
 
+def abandoned() -> tuple[World, Any]:
+    """Return a cluster with k=2 whose switchover to s2 was abandoned after it had demoted s1 and re-pointed s3."""
+    world, desired = restarted(2, 2)
+    world.p.restarted = False
+    world.p.source = world.hosts[3].source = 2
+    world.p.receiver = world.hosts[2].receiver = "OFF"
+    world.hosts[2].source = 0
+    return world, desired
+
+
+@pytest.mark.parametrize("kill", range(1, 20))
+def test_demoted_primary_takes_its_replicas_back_and_loses_its_source_after_a_new_record(kill: int) -> None:
+    world, desired = abandoned()
+    before = world.row_of(world.p).revision
+    decision, _done = run(world, desired, [kill], decide=reopen.next_step)
+    assert isinstance(decision, Settled)
+    assert world.p.writable and world.row_of(world.p).revision > before
+    assert [host.source for host in world.hosts.values()] == [0, 1, 1]
+
+
+@pytest.mark.parametrize("standby", [False, True], ids=["semi-sync replica", "standby"])
+def test_no_replica_is_taken_back_while_a_server_that_may_have_been_promoted_is_unreachable(standby: bool) -> None:
+    world, desired = abandoned()
+    world.hosts[2].silent = not standby
+    situation = world.observe(desired)
+    distant = dataclasses.replace(desired.members[2], name="s9", server_uuid=uuid(9), acknowledges=False, standby=True)
+    row = dataclasses.replace(situation.term, members=(*situation.term.members, *([distant] if standby else [])))
+    states = {name: dataclasses.replace(state, term=row) for name, state in situation.observation.states.items()}
+    seen = dataclasses.replace(situation.observation, answers={**situation.observation.answers, **states})
+    assert codes(reopen.next_step(Situation(seen, situation.facts), desired)) == {"too_few_acknowledgers"}
+
+
 def test_writable_primary_is_not_changed() -> None:
     world = lossless(3)
     assert isinstance(reopen.next_step(world.observe(desired_state((1, 2, 3))), desired_state((1, 2, 3))), Settled)
