@@ -50,8 +50,9 @@ def next_step(situation: Situation, desired: DesiredState) -> Decision:
     if own.fenced or not (restarted_since(own, term) or _half_open(own, term) or is_demoted(own, term)):
         return refuse(
             "closed_by_hand",
-            f"{own.name} was made read-only or offline while it was running, not by a restart",
-            "Have the operator who made that change undo it, or run the playbook lossless.mysql_ha.site.",
+            f"{own.name} was made read-only or offline while it was running, by an operator or an interrupted "
+            "switchover",
+            "If no operator still needs it that way, run the playbook lossless.mysql_ha.site.",
         )
     promoted = _traces_of_a_promotion(situation, own)
     if promoted:
