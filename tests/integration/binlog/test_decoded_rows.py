@@ -484,7 +484,7 @@ def test_compare_finds_rows_by_every_key_type(both: ReplicaPair, kind: str) -> N
     both.caught_up()
 
 
-@pytest.mark.parametrize("key", [True, False])
+@pytest.mark.parametrize("key", [True, pytest.param(False, marks=pytest.mark.long)])
 def test_compare_detects_differences_in_every_column_type(both: ReplicaPair, key: bool) -> None:
     """Each column in turn is corrupted on the replica, and is reported by name."""
     source = both.primary
@@ -621,7 +621,10 @@ class AlteredTable:
         self.both.caught_up()
 
 
-@pytest.mark.parametrize(("hot_row", "key"), [(False, "PRIMARY KEY"), (True, "PRIMARY KEY"), (False, "")])
+@pytest.mark.parametrize(
+    ("hot_row", "key"),
+    [(False, "PRIMARY KEY"), pytest.param(True, "PRIMARY KEY", marks=pytest.mark.long), (False, "")],
+)
 def test_recently_altered_table_is_compared_under_constant_writes(
     both: ReplicaPair, monkeypatch: pytest.MonkeyPatch, hot_row: bool, key: str
 ) -> None:

@@ -164,6 +164,7 @@ def test_host_checking_another_cluster_is_unchanged(hosts: Hosts) -> None:
     assert hosts.files("manager1") == INSTALLED
 
 
+@pytest.mark.long
 def test_inventory_can_name_the_hosts(hosts: Hosts) -> None:
     inventory = hosts.place / "inventory.json"
     inventory.write_text(inventory.read_text().replace('"vars": {', '"vars": {"mysql_ha_manager_hosts": "manager2", '))
