@@ -50,6 +50,12 @@ class Row:
         return self.peer.state if self.peer else MISSING
 
     @property
+    def reasons(self) -> tuple[str, ...]:
+        """Return the errors, each beginning with the member's name. Connection errors already do."""
+        named = (f"{self.name}: ", f"{self.name} (")
+        return tuple(each if each.startswith(named) else f"{self.name}: {each}" for each in self.errors)
+
+    @property
     def role(self) -> str:
         return "PRIMARY" if self.peer and self.peer.primary else "SECONDARY"
 
@@ -93,7 +99,7 @@ class Status:
     @property
     def reasons(self) -> list[str]:
         """Return all problems."""
-        members = [f"{each.name}: {error}" for each in self.rows for error in each.errors]
+        members = [reason for each in self.rows for reason in each.reasons]
         return [*([self.text] if self.state != OK else []), *members, *self.tables]
 
 

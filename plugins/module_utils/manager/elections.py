@@ -16,12 +16,14 @@ class Primary:
     """The last member that was seen as the serving primary, and what has been wrong with it since.
 
     :param verdict: why it had to be replaced, or empty.
+    :param node: its state when it last served; None if this manager has not seen it serve.
     """
 
     name: str = ""
     uuid: str = ""
     verdict: str = ""
     reasons: tuple[str, ...] = ()
+    node: Optional[Node] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,7 +46,7 @@ def follow(known: Primary, found: status.Status, snapshot: Snapshot) -> tuple[Pr
     if node.uuid == known.uuid and (node.disk_full or (node.trouble and node.trouble.replaces_primary)):
         # It still commits, but may be about to give up its role.
         return known, None
-    current = Primary(node.name, node.uuid)
+    current = Primary(node.name, node.uuid, node=node)
     if known.uuid in ("", node.uuid):
         return current, None
     planned = old is not None and old.state == ONLINE and not known.verdict
@@ -57,15 +59,19 @@ def _with_fault(known: Primary, row: status.Row) -> Primary:
         return dataclasses.replace(known, verdict=verdict.DISK_FULL, reasons=_reasons(row))
     if row.node and row.node.trouble and row.node.trouble.replaces_primary:
         return dataclasses.replace(known, verdict=verdict.DEGRADED, reasons=_reasons(row))
+    if known.verdict:
+        return known
+    if row.node and known.node and row.node.restarted_since(known.node):
+        return dataclasses.replace(known, verdict=verdict.DEAD, reasons=(f"{row.name}: mysqld has restarted",))
     # A mysqld that has restarted is still in the group's view for some seconds.
-    if known.verdict or (row.state == ONLINE and (row.node is None or row.node.active)):
+    if row.state == ONLINE and (row.node is None or row.node.active):
         return known
     gone = row.node is None or (row.peer is not None and not row.node.active)
     return dataclasses.replace(known, verdict=verdict.DEAD if gone else verdict.DEGRADED, reasons=_reasons(row))
 
 
 def _reasons(row: status.Row) -> tuple[str, ...]:
-    return tuple(f"{row.name}: {each}" for each in row.errors or (f"it is {row.state}",))
+    return row.reasons or (f"{row.name}: it is {row.state}",)
 
 
 def _outage(new: Node, old_uuid: str) -> Optional[float]:

@@ -237,6 +237,26 @@ def test_election_is_recorded_once_its_primary_commits():
     assert elections_in(seen(*WHOLE), seen(*moved)) == [("db1", "", "db2", True, 7.0)]
 
 
+@pytest.mark.parametrize(
+    ("uptime", "rejoined", "expected"), [(1, False, "dead"), (1, True, "dead"), (107, False, "degraded")]
+)
+def test_primary_that_restarted_between_two_polls_is_recorded_as_dead(uptime, rejoined, expected):
+    before = seen(changed(WHOLE[0], answered_at=100.0, uptime=100), *WHOLE[1:])
+    view = tuple(dataclasses.replace(each, primary=each.server_uuid == uuid(2)) for each in WHOLE[0].view)
+    old, *others = (node(n, view=ELECTED if n > 1 else (), heartbeats=beat(2)) for n in (1, 2, 3))
+    if rejoined:
+        old, *others = (dataclasses.replace(each, view=view) for each in (old, *others))
+    after = seen(changed(old, answered_at=107.0, uptime=uptime), *others)
+    assert [each[:4] for each in elections_in(before, after)] == [("db1", expected, "db2", False)]
+
+
+def test_reasons_name_an_unreachable_member_once():
+    lost = seen(*(node(n, view=ELECTED, heartbeats=beat(2)) for n in ELECTED), silent=[1])
+    _known, election = elections.follow(elections.Primary("db1", uuid(1)), status.judge(lost), lost)
+    assert election.old.reasons == ("db1: connection refused",)
+    assert "db1: connection refused" in status.judge(lost).reasons
+
+
 def test_election_needs_an_acknowledgement_and_starts_no_cooldown(tmp_path):
     history = History(str(tmp_path))
     Recovery(CONFIG, history, "").record_election(Cause("dead", (), "db3", uuid(3)), "db1", uuid(1), False, 7.0)
