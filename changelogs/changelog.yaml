@@ -168,6 +168,8 @@ releases:
         - Galaxy would have rejected the archive. ``make archive`` adds the repository's address, and the role ``drill``
           has a README.
         - InnoDB Cluster - a member rejoins while clients fill ``max_connections``.
+        - InnoDB Cluster - a slow poll is no longer mistaken for a restart of mysqld. It could make a member rejoin after an operator
+          had stopped Group Replication on it.
         - InnoDB Cluster - the history records a primary that crashed and restarted within seconds as ``dead``. It was recorded
           as ``degraded``, or as a planned change.
         - InnoDB Cluster - the status is ``NOT_WRITABLE``, and names the cause, while the primary has no free connection,

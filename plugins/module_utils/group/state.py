@@ -233,8 +233,10 @@ class Node:
         return self.state == ONLINE and 2 * sum(each.state != UNREACHABLE for each in self.view) > len(self.view)
 
     def restarted_since(self, earlier: Node) -> bool:
-        started, before = (each.server.answered_at - each.server.uptime for each in (self, earlier))
-        return started > before + _START_TOLERANCE
+        """Return whether mysqld has restarted between two polls. The uptime may be from any moment of a slow poll."""
+        earliest_start = self.server.asked_at - self.server.uptime
+        latest_start_before = earlier.server.answered_at - earlier.server.uptime
+        return earliest_start > latest_start_before + _START_TOLERANCE
 
     @property
     def differs(self) -> bool:

@@ -63,7 +63,7 @@ def test_set_variable_is_retried_while_the_plugin_is_busy(monkeypatch, step, las
 def test_restart_waits_for_the_new_mysqld_and_checks_its_transactions(monkeypatch, view, executed, fails):
     running, locks, killed = node(1, view={1: "ONLINE", 2: "UNREACHABLE"}), mock.Mock(), []
     running = changed(running, answered_at=100.0, uptime=90)
-    restarted = changed(node(1, executed, view), answered_at=104.0, uptime=1)
+    restarted = changed(node(1, executed, view), asked_at=104.0, answered_at=104.0, uptime=1)
     polls = [running, StatementFailed("sql_error", "db1: the connection was lost"), restarted]
     monkeypatch.setattr(effects, "_POLL_EVERY", 0)
     monkeypatch.setattr(effects, "kill", killed.append)

@@ -246,8 +246,16 @@ def test_primary_that_restarted_between_two_polls_is_recorded_as_dead(uptime, re
     old, *others = (node(n, view=ELECTED if n > 1 else (), heartbeats=beat(2)) for n in (1, 2, 3))
     if rejoined:
         old, *others = (dataclasses.replace(each, view=view) for each in (old, *others))
-    after = seen(changed(old, answered_at=107.0, uptime=uptime), *others)
+    after = seen(changed(old, asked_at=107.0, answered_at=107.0, uptime=uptime), *others)
     assert [each[:4] for each in elections_in(before, after)] == [("db1", expected, "db2", False)]
+
+
+@pytest.mark.parametrize(("first_takes", "second_takes"), [(0.0, 0.0), (0.0, 9.0), (9.0, 0.0), (9.0, 9.0)])
+def test_slow_poll_is_no_restart(first_takes, second_takes):
+    first = changed(WHOLE[0], asked_at=100.0, answered_at=100.0 + first_takes, uptime=100)
+    second = changed(WHOLE[0], asked_at=110.0, answered_at=110.0 + second_takes, uptime=110)
+    assert not second.restarted_since(first)
+    assert changed(second, uptime=1).restarted_since(first)
 
 
 def test_reasons_name_an_unreachable_member_once():
