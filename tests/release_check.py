@@ -52,8 +52,9 @@ class Results:
         page = re.sub(r"(?m)^\| feature.*\n(?:\|.*\n)*", self.table(), self._page.read_text(), count=1)
         stored = json.dumps({VERSION: self._by_name}, indent=2, sort_keys=True) + "\n"
         for path, text in ((self._stored, stored), (self._page, page)):
-            path.with_suffix(".new").write_text(text)
-            path.with_suffix(".new").replace(path)
+            temporary = path.with_suffix(f".{os.getpid()}.new")  # LIST=1 may run beside a check
+            temporary.write_text(text)
+            temporary.replace(path)
 
     def table(self) -> str:
         lines = [[f"feature of {VERSION}", *PLATFORMS], ["---"] * (len(PLATFORMS) + 1)]

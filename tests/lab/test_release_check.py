@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -55,6 +57,21 @@ def test_failed_or_unfinished_run_is_no_pass_and_a_new_version_starts_again(load
     assert not release_check.run(STEPS[:1], load(), lambda *_all: True, minutes=-1)
     monkeypatch.setattr(release_check, "VERSION", "99.0.0")
     assert release_check.select(STEPS, load(), ()) == STEPS
+
+
+def test_listing_beside_a_running_check_does_not_take_its_temporary_file(load, tmp_path, monkeypatch):
+    replace = Path.replace
+
+    def list_in_between(source, target):
+        monkeypatch.setattr(Path, "replace", replace)
+        monkeypatch.setattr(os, "getpid", lambda: 0)
+        load().save()
+        return replace(source, target)
+
+    monkeypatch.setattr(Path, "replace", list_in_between)
+    load().record(STEPS[0], result=release_check.PASSED)
+    assert load().of(STEPS[0]) == release_check.PASSED
+    assert {each.name for each in tmp_path.iterdir()} == {"page.md", "results.json"}
 
 
 def test_hosts_that_cannot_be_removed_are_not_tested(load):
