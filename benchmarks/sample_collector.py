@@ -38,14 +38,18 @@ class SampleCollector:
         """Take one more sample. A failed attempt is noted and retried.
 
         :param once: measures, and returns the sample and a progress line.
-        :param afterwards: restores the cluster, whatever the outcome.
+        :param afterwards: restores the cluster, whatever the outcome. If it fails, it is repeated before the retry.
         :raises HarnessError, HaError, LabError: the failures exceed a quarter of the runs.
         :raises KeyboardInterrupt: always propagated, even if restoring the cluster fails after it.
         """
+        restored = True
         while True:
             began = time.monotonic()
             interrupted = False
             try:
+                if not restored:
+                    afterwards()
+                restored = False
                 try:
                     with Watch() as watch:
                         value, detail = once()
@@ -54,6 +58,7 @@ class SampleCollector:
                     raise
                 finally:
                     afterwards()
+                    restored = True
             except EXPECTED_ERRORS as error:
                 if interrupted:
                     raise KeyboardInterrupt from error

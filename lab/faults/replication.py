@@ -71,10 +71,17 @@ def applier_error(target: Target) -> None:
 def heal_applier_error(target: Target) -> None:
     if not target.running or target.run("systemctl", "is-active", UNIT, check=False) != "active":
         return
-    hidden = target.sql(
-        "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables"
-        f" WHERE RIGHT(table_name, {len(RENAMED_SUFFIX)}) = '{RENAMED_SUFFIX}'"
-    ).split()
+    pid = main_pid(target)
+    try:
+        hidden = target.sql(
+            "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables"
+            f" WHERE RIGHT(table_name, {len(RENAMED_SUFFIX)}) = '{RENAMED_SUFFIX}'"
+        ).split()
+    except LabError:
+        # Healing another fault can end mysqld: an expelled group member is restarted once it reaches its peers.
+        if pid and main_pid(target) == pid:
+            raise
+        return
     for name in hidden:
         _execute_unlogged(target, f"RENAME TABLE {name} TO {name.removesuffix(RENAMED_SUFFIX)}")
     if hidden:

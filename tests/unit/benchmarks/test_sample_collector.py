@@ -52,6 +52,23 @@ def test_sample_is_discarded_if_the_cluster_cannot_be_restored() -> None:
     assert one.samples == [0.2]
 
 
+def test_no_sample_is_taken_until_the_cluster_has_been_restored() -> None:
+    one, done = SampleCollector("manager_kill", "s", 8), []
+
+    def once() -> tuple[float, str]:
+        done.append("fault")
+        return 0.1, "detail"
+
+    def restore() -> None:
+        done.append("failed" if len(done) < 3 else "restored")
+        if done[-1] == "failed":
+            raise LabError("mysqld is restarting")
+
+    one.take(once, restore)
+    assert done == ["fault", "failed", "failed", "restored", "fault", "restored"]
+    assert one.samples == [0.1]
+
+
 @pytest.mark.parametrize("cleanup_error", [None, LabError("the fault could not be healed")])
 def test_interrupt_propagates_after_cleanup_and_is_not_a_failed_sample(cleanup_error: Exception | None) -> None:
     one, done = SampleCollector("manager_kill", "s", 8), []
