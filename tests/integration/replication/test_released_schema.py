@@ -17,7 +17,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.withdra
 from tests import released_data
 
 RELEASES = sorted((Path(__file__).parents[2] / "unit/released").glob("*.tgz"))
-MEMBERS = {"8e4a526": ["db1", "db2", "db3"], "1e4ae68": ["db1", "db2", "db3", "db4", "db5"]}
+MEMBERS = {
+    "8e4a526": ["db1", "db2", "db3"],
+    "1e4ae68": ["db1", "db2", "db3", "db4", "db5"],
+    "0.3.0": ["db1", "Payments-DB2", "db3.mysql-headless.payments-production.eu-central-1.internal.example"],
+}
 
 
 def load(cluster: Any, dump: bytes) -> tuple[Any, Session]:

@@ -23,7 +23,7 @@ def current() -> dict[str, Any]:
     return offered(HERE.parents[2])
 
 
-@pytest.mark.parametrize("release", sorted(HERE.glob("*.json.gz")), ids=lambda path: path.name.partition(".")[0])
+@pytest.mark.parametrize("release", sorted(HERE.glob("*.json.gz")), ids=lambda path: path.name.removesuffix(".json.gz"))
 def test_released_interface_is_still_offered(release: Path, current: dict[str, Any]) -> None:
     before = json.loads(gzip.decompress(release.read_bytes()))
     assert all(before.values()) and set(before) == set(current)

@@ -27,6 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import ch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import config as keeper
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config as manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.request_log import RequestLog
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config as rejoin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import record
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import receiver_checkpoint
@@ -37,10 +38,11 @@ from tests import released_data
 RELEASES = sorted(Path(__file__).parent.glob("*.tgz"))
 CONFIGURED = "etc/lossless-mysql-ha"
 STATE = "var/lib/lossless-mysql-ha"
-# Only this archive also holds configuration files, a rejoin archive and a consistency report.
+# Only this archive also holds a rewind record and a consistency report.
 with_database_host = pytest.mark.parametrize(
     "hosts", [Path(__file__).with_name("8e4a526.tgz")], indirect=True, ids=["8e4a526"]
 )
+of_0_3_0 = pytest.mark.parametrize("hosts", [Path(__file__).with_name("0.3.0.tgz")], indirect=True, ids=["0.3.0"])
 
 
 @pytest.fixture(params=RELEASES, ids=lambda path: path.stem)
@@ -67,6 +69,17 @@ def test_configuration_files_load(hosts: Path) -> None:
     gate = rejoin.load(str(hosts / "db1" / CONFIGURED / "rejoin.json"))
     assert [member.name for member in cluster.members] == [member.name for member in gate.members]
     assert keeper.load(str(hosts / "db1" / CONFIGURED / "keeper.json")).addresses
+
+
+@of_0_3_0
+def test_configuration_with_a_password_file_and_the_request_log_load(hosts: Path) -> None:
+    (cluster,) = manager.load(str(hosts / "control1" / CONFIGURED / "manager.json")).clusters
+    gate = rejoin.load(str(hosts / "db1" / CONFIGURED / "rejoin.json"))
+    assert [member.name for member in cluster.members] == [member.name for member in gate.members]
+    assert keeper.parse((hosts / "db1" / CONFIGURED / "keeper.json").read_text()).password_file
+    state = hosts / "control1/var/lib/lossless-mysql-ha-manager/state"
+    stored = {each["id"]: each for each in lines(state / "requests.jsonl")}
+    assert stored and {each["id"]: each for each in RequestLog(str(state)).entries("", 1000)} == stored
 
 
 def test_manager_history_survives_restarts(hosts: Path) -> None:
@@ -118,6 +131,14 @@ def test_rejoin_archive_and_rewind_record_are_readable(hosts: Path) -> None:
     assert manifest["found"] == done.gtids
     rows = list(archive.objects(directory, manifest))
     assert len(rows) == manifest["rows"]["rows"] and {row["gtid"] for row in rows} == {done.gtids}
+
+
+@of_0_3_0
+def test_archive_of_a_cloned_server_is_readable(hosts: Path) -> None:
+    (directory,) = (hosts / "db1" / STATE / "archive").iterdir()
+    manifest = archive.load(str(directory))
+    assert manifest["found"].endswith(":264-272")
+    assert list(archive.objects(str(directory), manifest)) == lines(directory / "rows.jsonl")
 
 
 @with_database_host
