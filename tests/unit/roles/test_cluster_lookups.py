@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -18,7 +17,8 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.inventory import
 
 from lab import ansible_core
 
-COLLECTIONS = Path(__file__).resolve().parents[3] / "build" / "collections"
+from .environment import isolated_environment
+
 NAMED = """
 [dbservers]
 db1 ansible_host=10.0.0.11 mysql_ha_port=3307 mysql_ha_acknowledges=no
@@ -56,13 +56,7 @@ def play(place: Path, inventory: str, *arguments: str, plays: str = PLAY) -> tup
         text=True,
         check=False,
         cwd=place,
-        env={
-            **{name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")},
-            "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
-            "ANSIBLE_HOME": str(place / "home"),
-            "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
-            "ANSIBLE_NOCOLOR": "1",
-        },
+        env={**isolated_environment(place), "ANSIBLE_PYTHON_INTERPRETER": sys.executable, "ANSIBLE_NOCOLOR": "1"},
     )
     found = place / "found.json"
     return (

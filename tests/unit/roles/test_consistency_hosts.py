@@ -8,7 +8,6 @@ are the role's real tasks.
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -19,6 +18,8 @@ from typing import Any
 import pytest
 
 from lab import ansible_core
+
+from .environment import isolated_environment
 
 CHECKOUT = Path(__file__).resolve().parents[3]
 STUB = (
@@ -101,9 +102,7 @@ class Hosts:
             check=False,
             cwd=self.place,
             env={
-                **{name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")},
-                "ANSIBLE_COLLECTIONS_PATH": str(self.place),
-                "ANSIBLE_HOME": str(self.place / "home"),
+                **isolated_environment(self.place, collections=self.place),
                 "ANSIBLE_NOCOLOR": "1",
                 "ANSIBLE_PIPELINING": "1",
             },

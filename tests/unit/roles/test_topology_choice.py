@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from ansible.template import trust_as_template
 from lab import ansible_core
 
 from . import rendering
+from .environment import isolated_environment
 from .topologies import GROUP, REFUSED, SEMI_SYNC, check_refusal
 
 INVENTORY = """
@@ -41,11 +41,7 @@ def check_run(tmp_path, playbook, inventory):
         text=True,
         check=False,
         cwd=tmp_path,
-        env={
-            **{name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")},
-            "ANSIBLE_COLLECTIONS_PATH": str(rendering.CHECKOUT / "build" / "collections"),
-            "ANSIBLE_HOME": str(tmp_path / "home"),
-        },
+        env=isolated_environment(tmp_path),
     )
 
 

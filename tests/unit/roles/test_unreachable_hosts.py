@@ -4,18 +4,16 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import socket
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 from lab import ansible_core
 
-CHECKOUT = Path(__file__).resolve().parents[3]
+from .environment import isolated_environment
 
 
 @pytest.mark.skipif(not shutil.which("ssh"), reason="ssh is not installed")
@@ -45,10 +43,6 @@ def test_playbook_names_the_unreachable_hosts(tmp_path, playbook, message):
             text=True,
             check=False,
             cwd=tmp_path,
-            env={
-                **{name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")},
-                "ANSIBLE_COLLECTIONS_PATH": str(CHECKOUT / "build" / "collections"),
-                "ANSIBLE_HOME": str(tmp_path / "home"),
-            },
+            env=isolated_environment(tmp_path),
         )
     assert done.returncode and message in done.stdout, done.stdout + done.stderr
