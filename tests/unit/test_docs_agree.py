@@ -213,6 +213,7 @@ def families() -> dict[str, set[str]]:
     }
 
 
+@functools.cache
 def source_codes() -> dict[str, set[str]]:
     """Return every code with the files that use it."""
     found: dict[str, set[str]] = {}
@@ -346,7 +347,8 @@ def used_variables() -> dict[str, set[str]]:
 def test_every_variable_is_documented() -> None:
     used = used_variables()
     documented = set(first_column("docs/variables.md"))
-    missing = {name: files for name, files in used.items() if name not in documented | _internal_variables()}
+    known = documented | _internal_variables()
+    missing = {name: files for name, files in used.items() if name not in known}
     lines = [f"docs/variables.md lacks {name} ({', '.join(sorted(files))})" for name, files in sorted(missing.items())]
     lab = _VARIABLE.findall(text_of("lab/inventory.py") + text_of("lab/group_vars/all.yml"))
     gone = sorted(name for name in documented if name.startswith("mysql_ha_") and name not in {*used, *lab})

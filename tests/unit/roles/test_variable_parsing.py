@@ -451,8 +451,8 @@ def from_ini(given: Mapping[str, Any], place: Any) -> dict[str, Any]:
     return dict(InventoryManager(DataLoader(), [str(path)]).groups["all"].vars)
 
 
-def differences(place: str, given: Mapping[str, Any], otherwise: Mapping[str, Any]) -> list[str]:
-    """Return the sinks that render differently when the same values are given in another notation."""
+def differences(place: str, given: Mapping[str, Any], *notations: Mapping[str, Any]) -> list[str]:
+    """Return the sinks that render differently when the same values are given in other notations."""
     found, looked = [], 0
     for sink in sinks(place):
         names = dependencies(place, sink)
@@ -463,12 +463,13 @@ def differences(place: str, given: Mapping[str, Any], otherwise: Mapping[str, An
         except (AnsibleError, ValueError):
             continue  # It needs run-time results.
         looked += 1
-        try:
-            got = render_sink(place, sink, otherwise)
-        except (AnsibleError, ValueError) as error:
-            got = f"an error: {error}"
-        if got != expected:
-            found.append(f"{sink.where}\n  {str(got)[:300]}\n  instead of {str(expected)[:300]}")
+        for otherwise in notations:
+            try:
+                got = render_sink(place, sink, otherwise)
+            except (AnsibleError, ValueError) as error:
+                got = f"an error: {error}"
+            if got != expected:
+                found.append(f"{sink.where}\n  {str(got)[:300]}\n  instead of {str(expected)[:300]}")
     assert looked > 2
     return found
 
@@ -482,16 +483,14 @@ def collection_values() -> dict[str, Any]:
 def test_collection_variables_render_the_same_in_every_notation(place: str, tmp_path: Any) -> None:
     given = collection_values()
     text = {name: written(value) for name, value in given.items()}
-    assert differences(place, given, text) == []
-    assert differences(place, given, from_ini(given, tmp_path)) == []
+    assert differences(place, given, text, from_ini(given, tmp_path)) == []
 
 
 @pytest.mark.parametrize("role", ROLES)
 def test_role_variables_render_the_same_in_every_notation(role: str, tmp_path: Any) -> None:
     given = given_to(role)
     text = {name: written(value) for name, value in given.items() if name != "server_settings"}
-    assert differences(role, given, text) == []
-    assert differences(role, given, from_ini(given, tmp_path)) == []
+    assert differences(role, given, text, from_ini(given, tmp_path)) == []
 
 
 UNCLEAR: list[tuple[dict[str, Any], list[str]]] = [
