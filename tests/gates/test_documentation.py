@@ -23,6 +23,7 @@ def fail_on_findings(found: list[str]) -> None:
         pytest.fail("\n".join([f"{len(found)} findings:", *found]), pytrace=False)
 
 
+@pytest.mark.long
 def test_documentation_renders(tree: Path) -> None:
     """Lint the markup and cross-references of modules, doc fragments and roles."""
     run(
