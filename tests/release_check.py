@@ -67,10 +67,12 @@ class Results:
         return ", ".join(f"{found.count(each)} {each}" for each in (FAILED, PASSED, NOT_RUN) if each in found) or "-"
 
 
-def sources() -> str:
+def sources(checkout: Path = CHECKOUT) -> str:
     """Name the commit, and whether anything but the results has changed since."""
-    commit = subprocess.check_output(["git", "rev-parse", "--short", "HEAD"], cwd=CHECKOUT, text=True).strip()
-    changes = subprocess.check_output(["git", "status", "--porcelain", f":!{RESULTS}", f":!{PAGE}"], cwd=CHECKOUT)
+    commit = subprocess.check_output(["git", "rev-parse", "--short", "HEAD"], cwd=checkout, text=True).strip()
+    # Git would read the first slash of an absolute path as "from the top of the checkout".
+    excluded = [f":!{path.relative_to(CHECKOUT)}" for path in (RESULTS, PAGE)]
+    changes = subprocess.check_output(["git", "status", "--porcelain", *excluded], cwd=checkout)
     return f"{commit}-modified" if changes else commit
 
 

@@ -112,3 +112,18 @@ def test_fresh_clone_has_no_cache_and_removes_only_its_own_lab(command, tmp_path
     has_failed = bool(fresh_clone.run_in_clone(tmp_path / "fresh"))
     assert has_failed == (tmp_path / "fresh").exists() == (command == "false")
     assert (tmp_path / "down").read_text().startswith("fresh-")
+
+
+def test_only_a_change_beside_the_results_marks_the_commit_as_modified(tmp_path):
+    files = [tmp_path / name for name in ("tests/release_results.json", "docs/test-coverage.md", "plugins/code.py")]
+    for file in files:
+        file.parent.mkdir()
+        file.write_text("committed")
+    git = ["git", "-C", tmp_path, "-c", "user.name=test", "-c", "user.email=test@example.com"]
+    for command in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "first"]):
+        subprocess.run([*git, *command], check=True, capture_output=True)
+    commit, named = release_check.sources(tmp_path), []
+    for file in files:
+        file.write_text("changed")
+        named.append(release_check.sources(tmp_path))
+    assert named == [commit, commit, f"{commit}-modified"]
