@@ -31,7 +31,7 @@ class OperatorNeeded(DrillError):
 
 def objections(status: Mapping[str, Any]) -> list[str]:
     """Return why the manager is not idle and ready for the next fault."""
-    found = [*status["held_by"], *status["failover"]["held_by"]]
+    found = [*status["held_by"], *status["failover"]["held_by"], *status["failover"]["obstacles"]]
     found += [each["message"] for each in status["withdrawn_proofs"]]
     if (status["verdict"], status["action"]) != ("healthy", "none"):
         found += [f"{status['verdict']}, action {status['action']}", *status["reasons"]]
@@ -43,8 +43,12 @@ def wait_until_whole(cluster: Cluster, manager: Manager) -> str:
 
     :raises OperatorNeeded: the cluster is not whole in time, or the manager would not fail over.
     """
+    whole = Deadline(WHOLE_WITHIN)
     try:
         wait_until_healthy(cluster, WHOLE_WITHIN, every=1.0)
+        # After a full disk, a receiver counts as connected, but MySQL lets it wait for a minute.
+        if not whole.wait_until(lambda: not _waits_for_space(cluster), 1.0):
+            raise DrillError(f"a receiver still waits for disk space after {WHOLE_WITHIN:g} s")
     except DrillError as error:
         raise OperatorNeeded(f"{error}; {_describe(manager)}") from error
     deadline = Deadline(MANAGER_WITHIN)
@@ -56,6 +60,10 @@ def wait_until_whole(cluster: Cluster, manager: Manager) -> str:
         if deadline.over:
             raise OperatorNeeded(f"the cluster is whole, but {_describe(manager)}")
         time.sleep(1.0)
+
+
+def _waits_for_space(cluster: Cluster) -> bool:
+    return any(state.receiver and state.receiver.no_space for state in cluster.observe()[0].states.values())
 
 
 def _describe(manager: Manager) -> str:

@@ -35,7 +35,7 @@ IDLE = {
     "primary": "db1",
     "reasons": [],
     "held_by": [],
-    "failover": {"held_by": []},
+    "failover": {"held_by": [], "obstacles": []},
     "withdrawn_proofs": [],
 }
 
@@ -200,6 +200,7 @@ def lab(tmp_path, monkeypatch):
     cluster, manager, writer, healthy = (mock.Mock() for _each in range(4))
     cluster.access.members = [SimpleNamespace(name=each) for each in ("db1", "db2", "db3")]
     cluster.hosts.names, cluster.hosts.run.return_value = ["db1"], "a log"
+    cluster.observe.return_value = (SimpleNamespace(states={"db1": SimpleNamespace(receiver=None)}), None)
     manager.status.return_value, manager.history.return_value = IDLE, []
     manager.since.return_value = [{"trigger": "automatic", "acknowledged": None, **promotion(1)}]
     manager.switchover.return_value = promotion(1)
@@ -233,8 +234,15 @@ def test_cluster_that_stays_broken_is_counted_and_repaired(lab, tmp_path):
     assert lab.cluster.repair.called and (tmp_path / "fault-1-db1.log").exists()
 
 
+def test_cluster_is_not_whole_while_a_receiver_waits_for_disk_space(lab, monkeypatch):
+    monkeypatch.setattr(stage, "WHOLE_WITHIN", 0.0)
+    lab.cluster.observe()[0].states["db1"].receiver = SimpleNamespace(no_space=True)
+    with pytest.raises(stage.OperatorNeeded, match="waits for disk space"):
+        stage.wait_until_whole(lab.cluster, lab.manager)
+
+
 def test_recovery_that_must_be_acknowledged_is_counted(lab):
-    held = {**IDLE, "failover": {"held_by": ["acknowledge it first"]}}
+    held = {**IDLE, "failover": {"held_by": ["acknowledge it first"], "obstacles": []}}
     lab.manager.status.side_effect = [IDLE, held, held, IDLE]
     assert "acknowledge it first" in lab.play("primary_crash").operator
     assert lab.manager.acknowledge.called
@@ -276,3 +284,8 @@ def test_whole_run_on_mocks_writes_its_report(lab, tmp_path, monkeypatch):
         "week, jobs"
     ]
     assert json.loads((tmp_path / "week/week.json").read_text())["verdict"] == "fail"
+
+
+@pytest.mark.parametrize("obstacles", [[], ["the receiver of db1 cannot be stopped while it waits for disk space"]])
+def test_healthy_primary_is_not_enough_for_the_next_fault(obstacles):
+    assert stage.objections({**IDLE, "failover": {"held_by": [], "obstacles": obstacles}}) == obstacles
