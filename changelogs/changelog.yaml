@@ -134,6 +134,8 @@ releases:
           as ``proven`` when it was resumed. The membership record now also names the operator who accepted the data loss.
         - With k=n, as in three servers with k=2, writes did not resume if the target or the old primary crashed during a
           switchover, even after it was back. The manager now re-points the replicas and makes the old primary writable.
+        - The memory of the keeper grew in steps of 1 MiB, which the C library did not return to the system.
+        - A failed clone backup, or a failed clone into a directory, reported that data had been dropped, although none was.
         - A value of ``binlog_group_commit_sync_delay`` that an operator set while flow control was adjusting it could be
           replaced by the previous one. The same applied to the other variables that the services change temporarily.
         - A resumed promotion left out a replica that had received commits still waiting on the elected server. The rejoin

@@ -312,6 +312,7 @@ def follow(
     statement_within: float,
     clone_within: float,
     restart_within: float,
+    replaces_data: bool = True,
     should_pause: Optional[Callable[[Progress, float], bool]] = None,
     progress: Optional[Callable[[], None]] = None,
     report_progress: Optional[Callable[[str, Progress], None]] = None,
@@ -322,6 +323,8 @@ def follow(
     :param connect: returns a connection to the recipient.
     :param statement: the CLONE statement, if this process issued it.
     :param clone_within: seconds without progress.
+    :param replaces_data: False for a clone into a new directory, or into an empty server that only serves the copy.
+        MySQL reports the stage DROP DATA for those too.
     :param should_pause: called with the progress and the seconds spent in this call; when it returns true, this
         function returns the state to resume from.
     :param progress: called on each poll; may raise to abort.
@@ -329,7 +332,7 @@ def follow(
     :returns: a connection to the recipient, whose ``clone_status`` reports completion.
     :raises HaError: ``clone_failed``, ``no_supervisor``, ``not_back_after_clone``, ``clone_timed_out``.
     """
-    monitor = _Monitor(name, begun, statement, statement_within, clone_within, restart_within)
+    monitor = _Monitor(name, begun, statement, statement_within, clone_within, restart_within, replaces_data)
     session: Optional[Session] = None
     while True:
         if progress is not None:
@@ -372,8 +375,10 @@ class _Monitor:
         statement_within: float,
         clone_within: float,
         restart_within: float,
+        replaces_data: bool,
     ) -> None:
         self.name = name
+        self.replaces_data = replaces_data
         self.begun = begun
         self.statement = statement
         self.within = statement_within
@@ -487,22 +492,12 @@ class _Monitor:
         if self.begun.opened:
             session.execute("SET GLOBAL super_read_only = ON", within=self.within)
         set_variables(session, self.begun.settings, within=self.within)
-        dropped = seen.has_dropped
+        dropped = self.replaces_data and seen.has_dropped
         number = refused.errno if refused is not None else seen.error_number
         why = seen.error or (refused.message if refused is not None else "no error was recorded: mysqld was killed")
-        data_state = (
-            "Its data was dropped. It is now empty, so the clone can be retried without listing it in expendable."
-            if dropped
-            else "Its data was not modified."
-        )
-        if seen.could_not_drop:
-            data_state = (
-                "Dropping its data failed, and some of the data may be gone. A prepared XA transaction keeps its"
-            )
-            data_state += " locks across restarts: run XA RECOVER on that server."
         return HaError(
             "clone_failed",
-            f"{self.name}: the clone from {self.begun.donor} failed: {why}. {data_state}",
+            f"{self.name}: the clone from {self.begun.donor} failed: {why.rstrip('.')}. {self._data_state(seen)}",
             evidence={
                 "member": self.name,
                 "donor": self.begun.donor,
@@ -512,6 +507,18 @@ class _Monitor:
             },
             next_step=_NEXT_STEP_BY_ERRNO.get(number, "Check the error logs of both servers, then run again."),
         )
+
+    def _data_state(self, seen: Progress) -> str:
+        if not self.replaces_data:
+            return "No existing data was modified."
+        if seen.could_not_drop:
+            return (
+                "Dropping its data failed, and some of the data may be gone. A prepared XA transaction keeps its"
+                " locks across restarts: run XA RECOVER on that server."
+            )
+        if seen.has_dropped:
+            return "Its data was dropped. It is now empty, so a retry need not list it in expendable."
+        return "Its data was not modified."
 
 
 _NEXT_STEP_BY_ERRNO = {

@@ -157,6 +157,7 @@ def _monitor(
         statement_within=request.within,
         clone_within=request.clone_within,
         restart_within=request.clone_within,
+        replaces_data=False,
         should_pause=should_pause,
         report_progress=on_progress,
     )

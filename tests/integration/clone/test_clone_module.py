@@ -338,3 +338,15 @@ def test_directory_clone_is_idempotent_and_matches_its_record(seeded: Seeded) ->
     assert [r["code"] for r in refused["evidence"]["reasons"]] == ["clone_changed"]
     foreign, _printed = run(fails=True, more={"directory": "/srv/copies"})
     assert [r["code"] for r in foreign["evidence"]["reasons"]] == ["directory_not_a_clone"]
+
+    def interrupt() -> None:
+        s3.sql(f"KILL QUERY {s3.sql('SELECT PID AS pid FROM performance_schema.clone_status')[0]['pid']}")
+
+    with once_copying(s3, interrupt):
+        failed, _printed = run(fails=True, more={"directory": "/srv/copies/two", **SLOW})
+    assert failed["code"] == "clone_failed" and "No existing data was modified" in failed["msg"], failed["msg"]
+    # MySQL reports this stage for a directory too.
+    assert s3.sql("SELECT STATE AS s FROM performance_schema.clone_progress WHERE STAGE = 'DROP DATA'") == [
+        {"s": "Completed"}
+    ]
+    assert not failed["evidence"]["dropped"]

@@ -7,8 +7,11 @@ import dataclasses
 import json
 from collections.abc import Iterator
 from typing import Any
+from unittest import mock
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import physical
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.backup_job import Timeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy as clone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import (
     PreparedClone,
@@ -135,6 +138,20 @@ def test_failure_reports_the_data_state_and_restores_super_read_only(
     assert caught.value.code == "clone_failed" and seen.error in caught.value.message
     assert caught.value.evidence["dropped"] is dropped
     assert recipient.session.done == ["SET GLOBAL super_read_only = ON", "SET GLOBAL clone_max_data_bandwidth = 0"]
+
+
+@pytest.mark.parametrize("drop", ["Completed", "Failed"])
+def test_failed_backup_does_not_report_lost_data(monkeypatch: pytest.MonkeyPatch, drop: str) -> None:
+    ScriptedRecipient(monkeypatch, dataclasses.replace(BROKEN, stages=(Stage("DROP DATA", drop),)))
+    for name in ("prepare", "from_donor"):
+        monkeypatch.setattr(physical, name, mock.Mock())
+    physical.prepare.return_value = BEGUN
+    physical.from_donor.return_value.start.return_value = None
+    job = mock.Mock(throttle=clone.Throttle(), timeouts=Timeouts())
+    with pytest.raises(HaError) as caught:
+        physical._clone(job, mock.Mock(), mock.MagicMock(starts=1))
+    assert caught.value.message.endswith("failed: donor is gone. No existing data was modified.")
+    assert caught.value.evidence["dropped"] is False
 
 
 def test_donor_is_not_made_read_only(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -113,6 +113,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
             statement_within=within,
             clone_within=job.timeouts.copy,
             restart_within=start,
+            replaces_data=False,
             report_progress=report_progress,
         )
     except HaError as error:
