@@ -80,7 +80,7 @@ BENCHMARKS: Mapping[str, Entry] = {
     topology_info.names(3): Entry(topology_info.over(3), "time to query 3 members, relative to the slowest one"),
     topology_info.names(50): Entry(topology_info.over(50), "the same with 50 members"),
     manager_watch.NAME: Entry(manager_watch.run, "one manager process, 300 clusters: CPU, memory, detection latency"),
-    manager_clusters.NAME: Entry(manager_clusters.run, "the same with the lab's servers as 300 clusters", 1),
+    manager_clusters.NAME: Entry(manager_clusters.run, "the same with the lab's servers as up to 300 clusters", 1),
     manager_failover.NAME: Entry(
         manager_failover.run, "write outage with the manager: five faults and a switchover", 3
     ),

@@ -2,7 +2,8 @@
 
 ``manager_watch`` uses fake servers. Here every cluster is the lab's own, under 300 names, so three servers answer 1800
 polls per second over 900 TLS connections. The manager is a separate process in the control host's network, in dry-run
-mode: it records what it would do. The deployed manager is paused.
+mode: it records what it would do. The deployed manager is paused. The servers need four cores for those polls, so a
+smaller machine gets fewer clusters, and the targets shrink in proportion.
 
 The primary is then killed (kill -9). The latency is the time from its exit, as seen by systemd, to each cluster's
 history entry. It is measured alternately with one cluster and with 300. With 300, *all* clusters lose their primary at
@@ -45,6 +46,7 @@ from lab.config import CHECKOUT
 
 NAME = "manager_clusters"
 CLUSTERS, SECONDS, QUICK_SECONDS = 300, 10.0, 3.0
+CLUSTERS_PER_CORE = 50
 RUNS = 3
 TARGET_CORE, TARGET_MIB = manager_watch.TARGET_CORE, manager_watch.TARGET_MIB
 TICKS_A_SECOND = 2
@@ -224,7 +226,7 @@ def measure(cluster: Cluster, clusters: int, seconds: float, runs: int) -> list[
         one.notes.append(f"{size} clusters of 3, the same three servers, two ticks per second, {seconds:g} s, TLS")
         core = one.result(version, phases)
         mib = Series("MiB", tuple(m.mib for m in samples))
-        memory_target = None if core.target is None else TARGET_MIB
+        memory_target = None if core.target is None else TARGET_MIB * clusters / CLUSTERS
         memory = Result(
             f"{NAME}_{size}_memory", mib, one.conditions, version, memory_target, {}, one.notes, one.started_at
         )
@@ -241,16 +243,20 @@ def measure(cluster: Cluster, clusters: int, seconds: float, runs: int) -> list[
 
 
 def _core_target(size: int, clusters: int) -> float | None:
-    return TARGET_CORE if size == clusters else None
+    return TARGET_CORE * clusters / CLUSTERS if size == clusters else None
+
+
+def clusters_for_this_machine() -> int:
+    return min(CLUSTERS, CLUSTERS_PER_CORE * len(os.sched_getaffinity(0)))
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
-    return measure(cluster, CLUSTERS, QUICK_SECONDS if quick else SECONDS, min(runs, RUNS))
+    return measure(cluster, clusters_for_this_machine(), QUICK_SECONDS if quick else SECONDS, min(runs, RUNS))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog=f"python -m benchmarks.{NAME}")
-    parser.add_argument("--clusters", type=int, default=CLUSTERS)
+    parser.add_argument("--clusters", type=int, default=clusters_for_this_machine())
     parser.add_argument("--seconds", type=float, default=SECONDS)
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--watch", type=int, help=argparse.SUPPRESS)

@@ -68,6 +68,8 @@ class _Bench:
         with Watch() as watch:
             found = self._backups.do(job, **options)
         self._backups.do("remove")
+        if "failed_attempts" in found.get("phases", {}):
+            raise HarnessError(f"{job} fell back to an older backup: {found.get('warnings')}")
         self._conditions.append(watch.condition)
         log_progress(f"{NAME}: {job} {options}: {found['seconds']:.1f} s {found.get('phases', '')}")
         return found
@@ -149,7 +151,8 @@ class _Bench:
         self._backups.catch_up(self._server)
 
         def once() -> Mapping[str, Any]:
-            found = self._once("restore", tables=["bench.orders"])
+            # The earlier clone would be chosen, but the rows that were filled in since are not in the binlog.
+            found = self._once("restore", tables=["bench.orders"], backup=full["name"])
             if not found["tables"]:
                 raise HarnessError("the whole backup was restored instead of one table")
             return found
