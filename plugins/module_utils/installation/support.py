@@ -5,20 +5,26 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import glob
 import json
 import os
-import stat
-from typing import Callable, Iterator
+from typing import Iterator
 
 from ..errors import HaError
 from ..files.durable_file import read_json_or_empty
 from ..housekeeping import config as local_server
 from ..programs import commands
+from ..server import option_files
+from ..server.deadline import Deadline
 from ..version import VERSION
 from . import paths, redaction
+from .log_files import read_tail, read_with_rotated
 from .paths import NAME
+from .time_limit import Source, read_within
 
-_WITHIN, _TAIL_BYTES, _LOG_LINES, _JOURNALS = 10.0, 1 << 20, 3000, 20
+_WITHIN, _SOURCE_WITHIN, _HOST_WITHIN = 10.0, 20.0, 150.0
+"""Seconds for a command or query, for a source, and for all sources. The playbook gives up on a host after 180 s."""
+_LOG_LINES, _JOURNALS = 3000, 20
 _SYSTEM = (
     "uname -a",
     "cat /etc/os-release",
@@ -40,20 +46,17 @@ _QUERIES = (
 )
 _UNITS_WITH_ROWS = ("consistency", "verif")
 """Their logs name the keys of rows that differ."""
-_ERROR_LOGS = ("/var/log/mysql/error.log", "/var/log/mysql/mysqld.log", "/var/log/mysqld.log")
 
 Lines = list[str]
 
 
 def collect(journal_directory: str, since: int) -> str:
     """Return the host's report, with the logs of the last ``since`` seconds."""
-    lines = [f"Collected by lossless.mysql_ha {VERSION}"]
-    for title, read in _sources(journal_directory, since):
-        try:
-            found = read()
-        except (HaError, OSError, ValueError) as error:
-            found = [f"not available: {redaction.text(str(error))}"]
-        lines += ["", f"===== {title}", *found]
+    lines, deadline = [f"Collected by lossless.mysql_ha {VERSION}"], Deadline(_HOST_WITHIN)
+    for title, source in _sources(journal_directory, since):
+        late = [f"not available: other sources have used up the {_HOST_WITHIN:g} s for this host"]
+        lines += ["", f"===== {title}"]
+        lines += late if deadline.over else read_within(source, min(_SOURCE_WITHIN, deadline.left))
     report = "\n".join(lines) + "\n"
     configuration = [read_json_or_empty(path) for path in paths.find(*paths.CONFIGURATION)]
     for secret in sorted(set(redaction.secrets_in(configuration)), key=len, reverse=True):
@@ -61,7 +64,7 @@ def collect(journal_directory: str, since: int) -> str:
     return report
 
 
-def _sources(journal_directory: str, since: int) -> Iterator[tuple[str, Callable[[], Lines]]]:
+def _sources(journal_directory: str, since: int) -> Iterator[tuple[str, Source]]:
     for command in _SYSTEM:
         yield command, functools.partial(_output, *command.split())
     if os.path.exists(f"{paths.ETC}/manager.json"):
@@ -71,8 +74,7 @@ def _sources(journal_directory: str, since: int) -> Iterator[tuple[str, Callable
         yield path, functools.partial(_json_file, path)
     for path in paths.find(*paths.OPTION_FILE, paths.DROP_IN, paths.PROXY_CONFIGURATION):
         yield path, functools.partial(_option_file, path)
-    for path in sorted(paths.find(f"{journal_directory}/*/*.jsonl"), key=os.path.basename)[-_JOURNALS:]:
-        yield path, functools.partial(_failover_journal, path)
+    yield "failover journals", functools.partial(_failover_journals, journal_directory)
     units = [os.path.basename(path).replace("@.", "@*.") for path in paths.find(f"{paths.UNITS}.service")]
     for unit in units:
         if not any(word in unit for word in _UNITS_WITH_ROWS):
@@ -89,23 +91,12 @@ def _output(*command: str) -> Lines:
     return (done.stdout or done.stderr).splitlines()
 
 
-def _tail(path: str) -> Lines:
-    """Other users own some of these directories, so follow no link and open no pipe."""
-    with open(os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
-        found = os.fstat(file.fileno())
-        if not stat.S_ISREG(found.st_mode):
-            return []
-        if file.seek(max(found.st_size - _TAIL_BYTES, 0)):
-            file.readline()
-        return file.read(_TAIL_BYTES).decode(errors="replace").splitlines()
-
-
 def _json(lines: Lines) -> Lines:
     return json.dumps(redaction.document(json.loads("\n".join(lines))), indent=1).splitlines()
 
 
 def _json_file(path: str) -> Lines:
-    return _json(_tail(path))
+    return _json(read_tail(path))
 
 
 def _ask_manager(command: str) -> Lines:
@@ -113,15 +104,15 @@ def _ask_manager(command: str) -> Lines:
 
 
 def _option_file(path: str) -> Lines:
-    return redaction.options(_tail(path))
+    return redaction.options(read_tail(path))
 
 
-def _failover_journal(path: str) -> Lines:
-    found = []
-    for line in _tail(path):
-        with contextlib.suppress(ValueError):  # a killed run may leave half a line
-            found.append(json.dumps(redaction.document(json.loads(line))))
-    return found
+def _failover_journals(directory: str) -> Iterator[str]:
+    for path in sorted(paths.find(f"{glob.escape(directory)}/*/*.jsonl"), key=os.path.basename)[-_JOURNALS:]:
+        yield f"----- {path}"
+        for line in read_tail(path):
+            with contextlib.suppress(ValueError):  # a killed run may leave half a line
+                yield json.dumps(redaction.document(json.loads(line)))
 
 
 def _unit_log(unit: str, since: int) -> Lines:
@@ -131,12 +122,12 @@ def _unit_log(unit: str, since: int) -> Lines:
     return [redaction.text(line) for line in lines if line[:1].isdigit() and " mysqld[" not in line]
 
 
-def _query(sql: str) -> list[dict[str, str]]:
+def _query(sql: str, within: float = _WITHIN) -> list[dict[str, str]]:
     config = local_server.load()
     if config is None:
         return []
     with contextlib.closing(config.connect_as_root()) as session:
-        return [{name: str(value) for name, value in row.items()} for row in session.query(sql, within=_WITHIN)]
+        return [{name: str(value) for name, value in row.items()} for row in session.query(sql, within=within)]
 
 
 def _query_result(sql: str) -> Lines:
@@ -144,10 +135,21 @@ def _query_result(sql: str) -> Lines:
     return ["; ".join(f"{name} = {value}" for name, value in redaction.document(row).items()) for row in rows]
 
 
-def _error_log() -> Lines:
-    """A stopped server cannot say where its log is, so the packages' locations are read too."""
-    candidates = set(_ERROR_LOGS)
+def _error_log() -> Iterator[str]:
+    is_in_files = False
+    for path, lines in read_with_rotated(_find_error_log()):
+        is_in_files |= bool(lines)
+        yield from (f"----- {path}", *redaction.error_log(lines))
+    if not is_in_files:
+        yield from redaction.error_log(_output("journalctl", "--output=cat", f"--lines={_LOG_LINES}", "_COMM=mysqld"))
+
+
+def _find_error_log() -> str:
+    """Ask the server, which also knows its command line, or read the option files if it does not answer."""
     with contextlib.suppress(HaError):
-        candidates |= {os.path.join(*row.values()) for row in _query("SELECT @@datadir, @@log_error")}
-    lines = [line for path in paths.find(*sorted(candidates)) for line in _tail(path)]
-    return redaction.error_log(lines or _output("journalctl", "--output=cat", f"--lines={_LOG_LINES}", "_COMM=mysqld"))
+        for row in _query("SELECT @@datadir AS datadir, @@log_error AS log_error", within=2.0):
+            return os.path.normpath(os.path.join(row["datadir"], row["log_error"]))
+    options: dict[str, str] = {}
+    for first in option_files.FIRST_FILES:
+        options |= option_files.read_server_options(first)
+    return option_files.error_log_path(options)

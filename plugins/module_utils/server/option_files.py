@@ -6,6 +6,7 @@ from __future__ import annotations
 import glob
 import os
 import re
+import socket
 from typing import Container, Iterator, Mapping, Optional
 
 FIRST_FILES = ("/etc/my.cnf", "/etc/mysql/my.cnf")
@@ -47,6 +48,12 @@ def read_server_options(first: str) -> dict[str, str]:
     """Return the options that mysqld's unit gets from this my.cnf and its fallback."""
     pieces = (text for path in (first, fallback_path(first)) for _path, text in read_with_includes(path, {}))
     return parse_option_file("\n".join(pieces))
+
+
+def error_log_path(options: Mapping[str, str]) -> str:
+    """Return the error log of a server with these options. It does not exist if the server logs to the journal."""
+    path = os.path.join(options.get("datadir", ""), options.get("log_error") or socket.gethostname())
+    return path if os.path.splitext(path)[1] else f"{path}.err"
 
 
 def _unquote(value: str) -> str:

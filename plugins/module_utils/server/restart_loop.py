@@ -52,9 +52,8 @@ def fatal_lines(log: str) -> str:
 
 
 def _read_cause(options: Mapping[str, str], ended: Mapping[str, str]) -> str:
-    path = os.path.join(options.get("datadir", ""), options.get("log_error") or socket.gethostname())
     # Without a log file, or before it is opened, mysqld writes to the journal.
-    with contextlib.suppress(OSError), open(path if os.path.splitext(path)[1] else f"{path}.err", "rb") as file:
+    with contextlib.suppress(OSError), open(option_files.error_log_path(options), "rb") as file:
         found = os.fstat(file.fileno())
         file.seek(max(found.st_size - _TAIL, 0))
         if time.time() - found.st_mtime < _FRESH and (lines := fatal_lines(file.read().decode(errors="replace"))):
