@@ -66,7 +66,9 @@ SPEC: dict[str, Any] = {
 
 
 def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> Outcome:
-    role, steps = uninstall.plan(params["cluster"], params["state"])
+    role, steps, warnings = uninstall.plan(params["cluster"], params["state"])
+    for warning in warnings:
+        warn(warning)
     for step in () if check_mode else steps:
         step.execute()
     return Outcome(bool(steps), {"role": role, "steps": [step.sentence for step in steps]})

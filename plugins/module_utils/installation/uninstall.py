@@ -15,17 +15,17 @@ from pathlib import Path
 from typing import Callable, Iterator, NamedTuple, Optional
 
 from ..errors import HaError
-from ..files.durable_file import read_json_or_empty
 from ..housekeeping import config as local_server
 from ..housekeeping.config import Config
 from ..programs import commands
 from ..server.schema import SCHEMA
 from ..server.session import get_dialect
-from . import paths
+from . import paths, uninstall_checks
 from .paths import ETC, NAME
 
 UNMANAGED, ASYNCHRONOUS, ABSENT = "unmanaged", "asynchronous", "absent"
 _WITHIN, _STOP_WITHIN = 30.0, 600.0
+_SCHEMAS = (SCHEMA, "lossless_drill")
 _PINNED = f"# pinned by {NAME}-names"
 _FILES = (
     f"/usr/lib/{NAME}*",
@@ -48,33 +48,36 @@ class Step(NamedTuple):
     execute: Callable[[], object]
 
 
-def plan(cluster: str, state: str) -> tuple[str, list[Step]]:
-    """Return the host's role (``primary``, ``replica`` or empty), and the steps that are left to reach this state.
+class Plan(NamedTuple):
+    """What is left to do on one host.
+
+    ``role``: ``primary``, ``replica`` or empty. ``warnings``: what the operator must look after from now on.
+    """
+
+    role: str
+    steps: list[Step]
+    warnings: list[str]
+
+
+def plan(cluster: str, state: str) -> Plan:
+    """Return the steps that are left for this host to reach this state.
 
     :raises HaError: ``uninstall_refused``, or the error of the login to a server that is down.
     """
-    _check(cluster)
+    uninstall_checks.check_host(cluster)
     server = local_server.load()
     primary = server if server and not _is_read_only(server) else None
-    steps = list(_remove_units(f"{NAME}-manager.service")) if state == UNMANAGED else []
+    steps, warnings = list(_remove_units(f"{NAME}-manager.service")) if state == UNMANAGED else [], []
     if primary and state != UNMANAGED:
         steps.append(Step("disable semi-sync", functools.partial(_disable_semi_sync, primary)))
     if state == ABSENT:
         steps += _remove_everything(primary)
-    return "primary" if primary else "replica" if server else "", steps
-
-
-def _check(cluster: str) -> None:
-    documents = [read_json_or_empty(path) for path in paths.find(*paths.CONFIGURATION)]
-    names = {each["cluster"] for each in documents if isinstance(each.get("cluster"), str)}
-    names |= {entry["name"] for each in documents for entry in each.get("clusters", ())}
-    others = sorted(names - {cluster}) or paths.find(paths.PROXY_CONFIGURATION)[1:]
-    if others:
-        hint = "Remove this cluster from the host's services, and the host from this inventory. Then run again."
-        raise HaError("uninstall_refused", f"this host serves other clusters: {', '.join(others)}", next_step=hint)
-    if os.path.exists(f"{ETC}/group.json"):
-        hint = "Run the playbook lossless.mysql_ha.dissolve_cluster first."
-        raise HaError("uninstall_refused", "this host is a member of an InnoDB Cluster", next_step=hint)
+    if state == ABSENT and server:
+        with contextlib.closing(server.connect_as_root()) as session:
+            if primary:
+                uninstall_checks.check_definers(session, _dropped_users(primary), _SCHEMAS)
+            warnings = uninstall_checks.find_warnings(session, is_primary=bool(primary))
+    return Plan("primary" if primary else "replica" if server else "", steps, warnings)
 
 
 def _remove_everything(primary: Optional[Config]) -> Iterator[Step]:
@@ -165,11 +168,15 @@ def _disable_semi_sync(primary: Config) -> None:
         session.execute(f"SET GLOBAL {name} = OFF", within=_WITHIN)
 
 
+def _dropped_users(primary: Config) -> tuple[str, ...]:
+    """Return the collection's user names, except those of replication, which the replicas go on using."""
+    return (*primary.own_users, "lossless_drill")
+
+
 def _drop_objects(primary: Config) -> None:
-    """The replication accounts stay, because the replicas use them."""
     with contextlib.closing(primary.connect_as_root()) as session:
-        for schema in (SCHEMA, "lossless_drill"):
+        for schema in _SCHEMAS:
             session.execute(f"DROP DATABASE IF EXISTS {schema}", within=_WITHIN)
-        users = ((*primary.own_users, "lossless_drill"),)
+        users = (_dropped_users(primary),)
         for row in session.query("SELECT User, Host FROM mysql.user WHERE User IN %s", users, within=_WITHIN):
             session.execute("DROP USER IF EXISTS %s@%s", (row["User"], row["Host"]), within=_WITHIN)
