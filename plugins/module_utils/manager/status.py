@@ -186,7 +186,8 @@ def _writes(view: View, survey: Optional[FullCheck]) -> dict[str, Any]:
 def _with_stall(writes: Mapping[str, Any], view: View, stall: Optional[Mapping[str, Any]]) -> dict[str, Any]:
     """Return the write status with the write stall added.
 
-    A total stall counts as an outage even while the heartbeat commits, or the manager cannot query the primary.
+    A total stall counts as an outage even while the heartbeat commits, or the manager cannot query the primary. If it
+    can query no member at all, it knows nothing about writes, but needs an operator just as soon.
     """
     found, symptom = {**writes, "stall": stall}, view.stall.symptom
     if not (stall and symptom and symptom.total) or writes["state"] in readiness.UNAVAILABLE:
@@ -195,7 +196,9 @@ def _with_stall(writes: Mapping[str, Any], view: View, stall: Optional[Mapping[s
         since = stall["since"]
         return {**found, "state": readiness.CLOSED, "since": since, "wake_at": since, "unreachable": [symptom.cause]}
     wake_at = stall["since"] + view.config.wake_after
-    return {**found, "state": readiness.WAITING, "since": stall["since"], "wake_at": wake_at}
+    is_observed = any(readiness.is_reachable(view.watched, name) for name in view.watched.marks)
+    state = readiness.WAITING if is_observed else readiness.UNKNOWN
+    return {**found, "state": state, "since": stall["since"], "wake_at": wake_at}
 
 
 def _failover(

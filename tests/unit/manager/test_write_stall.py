@@ -26,7 +26,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import cl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import Holder
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keeper_report import Problem
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import FAILED, TIMED_OUT, Member, TermRow
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
+    FAILED,
+    LOGIN_FAILED,
+    TIMED_OUT,
+    TLS_FAILED,
+    Member,
+    TermRow,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.write_stall import Activity, Writer
 
 MEMBERS = tuple(Member(f"db{n}", "host", server_uuid=f"0000000{n}-0000-0000-0000-000000000000") for n in (1, 2, 3))
@@ -131,6 +138,16 @@ def test_any_stall_moves_the_primary_on_time(primary, moves, cause):
     assert cluster.run(60, primary) == 7
     assert (cluster.view.verdict.verdict, cluster.view.stall.moves) == (verdict.WRITES_STALLED, moves)
     assert cause in cluster.view.verdict.reasons[0]
+
+
+@pytest.mark.parametrize("kind", [LOGIN_FAILED, TLS_FAILED, FAILED])
+def test_a_manager_that_can_query_no_member_pages_without_claiming_an_outage(kind):
+    cluster = Cluster()
+    assert cluster.run(10, failing(kind), failing(kind)) is None
+    assert (cluster.status.level, cluster.status.impact) == (severity.NOTICE, "")
+    assert cluster.run(30, failing(kind), failing(kind)) is None
+    assert (cluster.status.level, cluster.status.headline) == (severity.PERSON, "unknown, no failover possible")
+    assert cluster.run(1, commits=always) is None and cluster.status.level == severity.WELL
 
 
 @pytest.mark.parametrize(

@@ -282,7 +282,7 @@ def _level(
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
     impacted = bool(_IMPACT.get(writes(cluster)))
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
-    if impacted and (cluster.get("k") == 0 or (wake_at is not None and now >= wake_at)):
+    if (impacted and cluster.get("k") == 0) or (wake_at is not None and now >= wake_at):
         return PERSON  # there is no automatic recovery, or it has not restored writes in time
     if is_acting(cluster):
         return ACTING
