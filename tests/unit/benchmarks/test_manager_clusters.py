@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.manager_clusters import CLUSTERS, latencies, processor_time
+from benchmarks.manager_clusters import CLUSTERS, clusters_for_this_machine, latencies, processor_time
 from harness.errors import HarnessError
 
 
@@ -38,3 +38,9 @@ def test_processor_time_is_user_and_system_even_with_a_strange_name() -> None:
 
 def test_benchmark_uses_the_specified_number_of_clusters() -> None:
     assert CLUSTERS == 300
+
+
+@pytest.mark.parametrize(("cores", "clusters"), [(2, 100), (6, 300), (64, 300)])
+def test_a_small_machine_gets_fewer_clusters(monkeypatch: pytest.MonkeyPatch, cores: int, clusters: int) -> None:
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _pid: set(range(cores)))
+    assert clusters_for_this_machine() == clusters
