@@ -32,7 +32,8 @@ CREATE USER kept IDENTIFIED BY '{PASSWORD}'; GRANT INSERT ON kept.* TO kept"""
 @contextlib.contextmanager
 def writing(cluster, name):
     """Commit on one connection to the server's own address, and fail at the first error. Yield the commits' times."""
-    member, stop, committed = next(m for m in cluster.access.members if m.name == name), threading.Event(), []
+    (member,) = (each for each in cluster.access.members if each.name == name)
+    stop, committed = threading.Event(), []
     login = {"user": "kept", "password": PASSWORD, "ssl_ca": cluster.access.ca, "read_timeout": 60}
 
     def write(connection):
