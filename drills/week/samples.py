@@ -27,6 +27,8 @@ ARCHIVER_UNIT = "lossless-mysql-ha-stream"
 _PARENTS = ("etc", "run", "var/cache", "var/lib")
 _WITNESS_FILES = "var/lib/lossless-mysql-ha-witness/witness.[0-9]*"
 _MIB = 1 << 20
+_ANONYMOUS = ("RssAnon", "VmSwap")
+"""The whole RSS falls whenever the kernel reclaims pages of the program's files, which would hide a leak."""
 
 
 def path_on(hosts: Hosts, name: str, path: str = "/") -> Path:
@@ -40,7 +42,7 @@ def measure_process(root: Path, pid: int) -> dict[str, float]:
     try:
         status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
         return {
-            names.MEMORY: round(int(status["VmRSS"].split()[0]) / 1024, 2),
+            names.MEMORY: round(sum(int(status[each].split()[0]) for each in _ANONYMOUS) / 1024, 2),
             names.THREADS: int(status["Threads"]),
             names.DESCRIPTORS: len(os.listdir(process / "fd")),
         }

@@ -194,6 +194,15 @@ def test_sample_measures_processes_and_directories(tmp_path, monkeypatch):
     assert samples.measure_process(tmp_path, 0) == {}
 
 
+@pytest.mark.parametrize(("anonymous", "files", "swapped"), [(20, 13, 0), (20, 9, 0), (15, 13, 5)])
+def test_memory_does_not_fall_when_the_kernel_reclaims_pages(tmp_path, anonymous, files, swapped):
+    (tmp_path / "proc/7/fd").mkdir(parents=True)
+    sizes = {"VmRSS": anonymous + files, "RssAnon": anonymous, "RssFile": files, "VmSwap": swapped}
+    lines = [f"{name}:\t{mebibytes * 1024} kB" for name, mebibytes in sizes.items()]
+    (tmp_path / "proc/7/status").write_text("\n".join([*lines, "Threads:\t3"]))
+    assert samples.measure_process(tmp_path, 7)["memory"] == 20
+
+
 @pytest.fixture
 def lab(tmp_path, monkeypatch):
     """Return mocks of a cluster that recovers at once."""
