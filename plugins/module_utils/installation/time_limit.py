@@ -33,6 +33,8 @@ def read_within(source: Source, within: float) -> list[str]:
             if not pieces[-1]:
                 status = os.waitpid(child, 0)[1]
                 return _split(pieces) + ["not available: the reader has crashed"] * bool(status)
+    # The child first: it may not have made its process group yet.
+    os.kill(child, signal.SIGKILL)
     with contextlib.suppress(ProcessLookupError):
         os.killpg(child, signal.SIGKILL)
     return [*_split(pieces), f"not available: no answer within {within:.0f} s"]
