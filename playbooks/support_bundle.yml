@@ -1,5 +1,5 @@
 ---
-# Writes the status, settings and logs of all hosts to support_bundle.tgz among the reports (docs/support-bundle.md).
+# Writes the status, settings and logs of all hosts to support_bundle-TIME.tgz among the reports (docs/support-bundle.md).
 # Changes nothing on the hosts.
 - name: Load and check the variables
   hosts: all
@@ -37,14 +37,18 @@
       diff: false
       run_once: true
       vars:
-        support_directory: "{{ mysql_ha_reports }}/support_bundle"
+        support_directory: "{{ mysql_ha_reports }}/{{ support_name }}"
       block:
-        - name: Start with an empty directory
+        # An earlier bundle may hold the only copy of an incident's logs.
+        - name: Name the bundle after the time
+          ansible.builtin.set_fact:
+            support_name: "support_bundle-{{ now(utc=true, fmt='%Y%m%dT%H%M%SZ') }}"
+
+        - name: Create its directory
           ansible.builtin.file:
             path: "{{ support_directory }}"
-            state: "{{ item }}"
+            state: directory
             mode: "0700"
-          loop: [absent, directory]
           changed_when: false
 
         - name: Write a file for each host
@@ -57,7 +61,7 @@
 
         - name: Pack the files
           ansible.builtin.command:
-            argv: [sh, -c, 'umask 077 && "$0" -m tarfile -c support_bundle.tgz support_bundle', "{{ ansible_playbook_python }}"]
+            argv: [sh, -c, 'umask 077 && "$0" -m tarfile -c "$1.tgz" "$1"', "{{ ansible_playbook_python }}", "{{ support_name }}"]
             chdir: "{{ mysql_ha_reports }}"
           changed_when: false
 

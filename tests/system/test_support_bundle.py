@@ -26,7 +26,9 @@ LOGGED_ROWS = "SELECT COUNT(*) >= 2 FROM performance_schema.error_log WHERE DATA
 
 
 def read_bundle(done):
-    with tarfile.open(done.log.with_suffix("") / "support_bundle.tgz") as bundle:
+    (path,) = done.log.with_suffix("").glob("support_bundle-*.tgz")
+    assert f"{path}. Hosts" in done.output
+    with tarfile.open(path) as bundle:
         files = (each for each in bundle if each.isfile())
         return {each.name.split("/")[1][:-4]: bundle.extractfile(each).read().decode() for each in files}
 
@@ -67,6 +69,15 @@ def test_the_bundle_has_every_host_and_neither_secrets_nor_rows(tmp_path):
     assert not [
         name for name, text in files.items() if any(each in text for each in (*secrets, "canary", "PRIVATE KEY"))
     ]
+
+
+def test_a_second_bundle_keeps_the_first(tmp_path):
+    playbooks, reports = Playbooks(tmp_path), tmp_path / "reports"
+    playbooks.run("support_bundle", mysql_ha_report_directory=str(reports))
+    (first,) = reports.glob("*.tgz")
+    content = first.read_bytes()
+    playbooks.run("support_bundle", mysql_ha_report_directory=str(reports))
+    assert len(list(reports.glob("*.tgz"))) == 2 and first.read_bytes() == content
 
 
 def test_the_bundle_has_the_crash_of_a_stopped_server_from_its_rotated_log(tmp_path):
