@@ -342,4 +342,4 @@ releases:
         - mysql_restore - a manifest can no longer set arbitrary mysqld options, or list an unencrypted file in an encrypted
           backup.
         - restore_cluster - the backup host receives password hashes instead of the passwords of all accounts.
-    release_date: '2027-01-03'
+    release_date: '2027-01-08'
