@@ -182,6 +182,7 @@ releases:
         - The manager's settings refuse NaN, infinity and, in a new file, control characters; ``preferred_zone`` ignores
           case.
         - The status could show blocked writes as available while a lagging replica was catching up.
+        - The status could say ``no failover possible`` throughout a write outage, because of a replica that had since returned.
         - The status is no longer healthy while the primary refuses connections, an account has reached a limit or has
           an expired password, or a proxy cannot reach the primary.
         - The status names the observed cause of blocked commits and one command, instead of a list of possible causes.

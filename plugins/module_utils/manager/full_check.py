@@ -43,6 +43,22 @@ MIN_INTERVAL = 10.0
 
 
 @dataclasses.dataclass(frozen=True)
+class PolledReplicas:
+    """What polling shows of the replicas: whether they would block a failover, and which are not connected."""
+
+    block_failover: bool = False
+    disconnected: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, view: View) -> PolledReplicas:
+        obstacles = readiness.obstacles(view.watched, view.verdict, view.config.lower_k)
+        return cls(bool(obstacles), frozenset(view.watched.marks) - view.watched.attached)
+
+    def have_recovered_since(self, earlier: PolledReplicas) -> bool:
+        return (earlier.block_failover and not self.block_failover) or bool(earlier.disconnected - self.disconnected)
+
+
+@dataclasses.dataclass(frozen=True)
 class FullCheck:
     """The result of a full check.
 
@@ -55,6 +71,7 @@ class FullCheck:
     * ``tails``: what each witness stores, by the name of its member.
     * ``unreplicated``: the number of transactions that a member lacks and the primary cannot send.
     * ``rejecting``: why members that are running accept no new connection. Polls use old ones, and do not notice.
+    * ``polled``: the replicas when the check began.
     """
 
     at: float
@@ -71,6 +88,14 @@ class FullCheck:
     hosts: Mapping[str, HostReport] = dataclasses.field(default_factory=dict)
     rejecting: Mapping[str, str] = dataclasses.field(default_factory=dict)
     damage: tuple[str, ...] = ()
+    polled: PolledReplicas = PolledReplicas()
+
+    def current_reasons(self, view: View) -> tuple[Reason, ...]:
+        """Return ``reasons``, unless a replica that may have caused them has recovered.
+
+        The next check decides that, but none runs during a write outage, when an operator relies on the status most.
+        """
+        return () if self.reasons and PolledReplicas.of(view).have_recovered_since(self.polled) else self.reasons
 
 
 RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
@@ -249,13 +274,16 @@ class FullChecks:
         ):
             return
         known.busy, known.began, known.seen = True, now, seen
-        stuck = readiness.stuck_members(watched, view.verdict.primary)
-        self._worker.submit(self._check, config, known, stuck, revision).add_done_callback(self._on_done)
+        stuck, polled = readiness.stuck_members(watched, view.verdict.primary), PolledReplicas.of(view)
+        self._worker.submit(self._check, config, known, stuck, revision, polled).add_done_callback(self._on_done)
 
-    def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str], revision: int) -> None:
+    def _check(
+        self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str], revision: int, polled: PolledReplicas
+    ) -> None:
         every = min(config.survey_every, MIN_INTERVAL)
         try:
             found = with_rejections(self._ask(config, stuck), known.found, revision)
+            found = dataclasses.replace(found, polled=polled)
             good, confirmed = not (found.reasons or found.risks or found.outages or found.damage), known.had_findings
             if found.outages:
                 since = known.found.outage_since if known.found else None

@@ -208,14 +208,14 @@ def _failover(
     obstacles = readiness.obstacles(view.watched, view.verdict, view.config.lower_k)
     term = view.watched.term
     known = survey if survey is not None and term is not None and survey.revision == term.revision else None
-    found = [reason.message for reason in known.reasons] if known is not None and not obstacles else []
+    found = known.current_reasons(view) if known is not None and not obstacles else ()
     sure = bool(obstacles or found) or (known is not None and bool(known.elected))
     return {
         "possible": not (obstacles or found) if sure else None,
-        "obstacles": [*obstacles, *found],
+        "obstacles": [*obstacles, *(reason.message for reason in found)],
         "held_by": list(after_death.reasons) if isinstance(after_death, Hold) else [],
         "risks": [*(known.risks if known is not None else ()), *risks],
-        "next_step": " ".join(dict.fromkeys(r.next_step for r in known.reasons)) if known is not None and found else "",
+        "next_step": " ".join(dict.fromkeys(reason.next_step for reason in found)),
         "looked_at": survey.at if survey is not None else None,
         **view.estimate.as_status(view.config.max_failover_lag),
     }

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
+import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
@@ -113,6 +114,46 @@ def test_finding_needs_confirmation_and_clears_soon() -> None:
     assert checker.pass_time(3 * MIN_INTERVAL + 1) == 1
     found = checker.surveys.of("ledger")
     assert found is not None and not found.reasons
+
+
+def failover_status(checker: Checker) -> dict[str, Any]:
+    survey = dataclasses.replace(checker.surveys.of("ledger"), revision=checker.story.watched.term.revision)
+    return cluster_status(view_of(checker.story), None, None, (), checker.now, 0.0, survey=survey)["failover"]
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        lambda story, on: setattr(story.replicas["db3"], "reachable", not on),
+        lambda story, on: setattr(story.replicas["db3"], "receiver", "OFF" if on else "ON"),
+        lambda story, on: story.changes.update(db3={"no_space": on}),
+    ],
+    ids=["unreachable", "disconnected", "disk full"],
+)
+def test_a_refusal_is_not_shown_once_the_replica_that_may_have_caused_it_is_back(fault) -> None:
+    checker = Checker()
+    checker.found = {"reasons": (Reason("any", "found by the check"),)}
+    fault(checker.story, True)
+    checker.story.watch(10)
+    checker.pass_time(3 * MIN_INTERVAL)
+    assert failover_status(checker)["possible"] is False
+
+    fault(checker.story, False)
+    checker.story.watch(10)
+    shown = failover_status(checker)
+    assert (shown["possible"], shown["obstacles"], shown["next_step"]) == (None, [], "")
+
+    checker.pass_time(3 * MIN_INTERVAL)
+    assert failover_status(checker)["obstacles"] == ["found by the check"], "it had another cause"
+
+
+def test_a_refusal_is_still_shown_while_commits_are_blocked() -> None:
+    checker = Checker()
+    checker.found = {"reasons": (Reason("any", "found by the check"),)}
+    checker.pass_time(3 * MIN_INTERVAL)
+    checker.story.disk = False
+    checker.story.watch(4)
+    assert checker.pass_time(60) == 0 and failover_status(checker)["obstacles"] == ["found by the check"]
 
 
 def test_failed_check_is_logged_and_retried() -> None:
