@@ -93,7 +93,7 @@ class FullCheck:
     def current_reasons(self, view: View) -> tuple[Reason, ...]:
         """Return ``reasons``, unless a replica that may have caused them has recovered.
 
-        The next check decides that, but none runs during a write outage, when an operator relies on the status most.
+        Waiting for the next check is not enough, because none runs during a write outage.
         """
         return () if self.reasons and PolledReplicas.of(view).have_recovered_since(self.polled) else self.reasons
 
