@@ -74,13 +74,6 @@ FAULTS: dict[str, Fault] = {
         mysqld.hang, mysqld.heal_hang, "SIGSTOP to mysqld: the kernel accepts connections, but mysqld does not respond"
     ),
     "disk_full": Fault(disk.disk_full, disk.heal_disk_full, "fill the file system of the data directory completely"),
-    "clock_step": Fault(
-        clock.clock_step,
-        clock.heal_clock_step,
-        "shift the clock of mysqld and the collection's services by --seconds, using libfaketime; the first step "
-        "restarts them, so inject --seconds 0 first to step the clock of running services",
-        ("seconds",),
-    ),
     "mysqld_kill": Fault(
         mysqld.mysqld_kill, mysqld.heal_mysqld, "kill -9 mysqld; systemd restarts it as configured in its unit"
     ),
@@ -184,5 +177,13 @@ FAULTS: dict[str, Fault] = {
         replication.heal_applier,
         "hold FLUSH TABLES WITH READ LOCK continuously: transactions are received but never applied",
     ),
+    "clock_step": Fault(
+        clock.clock_step,
+        clock.heal_clock_step,
+        "shift the clock of mysqld and the collection's services by --seconds, using libfaketime; the first step "
+        "and healing restart them, so use --seconds 0 before and after a step of running services",
+        ("seconds",),
+    ),
 }
-"""In healing order: a host must be reachable and running before anything on it can be healed."""
+"""In healing order: a host must be reachable and running before anything on it can be healed, and healing
+``clock_step`` restarts its services."""
