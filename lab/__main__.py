@@ -22,30 +22,26 @@ def up(args: argparse.Namespace, conf: config.Config) -> int:
     return 0
 
 
+def renew(args: argparse.Namespace, conf: config.Config) -> int:
+    startup.renew(conf)
+    return 0
+
+
 def start_engine(args: argparse.Namespace, conf: config.Config) -> int:
     client = engine.ensure()
     log_progress(f"Docker engine {client.version()['Version']} is running")
     return 0
 
 
-def _with_companions(conf: config.Config) -> list[config.Config]:
-    return [*(conf.companion(kind) for kind in config.COMPANIONS), conf]
-
-
 def down(args: argparse.Namespace, conf: config.Config) -> int:
-    labs = _with_companions(conf)
     with engine.in_use():
         client = engine.connect()
         if client is None:
             # No lab host runs without the engine, but their containers and volumes would remain.
-            if not any(lab.state.exists() for lab in labs):
+            if not any(lab.state.exists() for lab in conf.with_companions()):
                 return 0
             client = engine.ensure()
-        for lab in labs:
-            hosts.down(client, lab)
-            distance.forget(lab)
-            lab.inventory.unlink(missing_ok=True)
-            lab.reference_marker.unlink(missing_ok=True)
+        startup.remove(client, conf)
         for name in hosts.labs(client, conf):
             log_progress(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
         if args.command == "purge":
@@ -72,7 +68,7 @@ def status(args: argparse.Namespace, conf: config.Config) -> int:
 def logs(args: argparse.Namespace, conf: config.Config) -> int:
     command = ["journalctl", "--output=short-precise", "--unit=mysql", "--unit=lossless-*"]
     client = engine.require()
-    for host in (each for lab in _with_companions(conf) for each in hosts.containers(client, lab)):
+    for host in (each for lab in conf.with_companions() for each in hosts.containers(client, lab)):
         print(f"=== {host.name}: {host.status}")
         if host.status == "running":
             print(hosts.execute(host, command, check=False))
@@ -159,6 +155,7 @@ def parser() -> argparse.ArgumentParser:
         return command
 
     add("up", "start the lab, installing and building anything that is missing", up)
+    add("new", "replace the lab by new hosts, and remove its companions", renew)
     add("down", "remove hosts, network and data; stop the engine if a lab started it", down)
     add("purge", "like down, and also remove the lab images", down)
     add("logs", "print the journals of mysqld and the collection's services on all hosts", logs)

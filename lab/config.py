@@ -90,6 +90,11 @@ class Config:
         return self.state / reference.REFERENCE
 
     @property
+    def tidy_marker(self) -> Path:
+        """Exists if the hosts were created with LAB_UNTIDY=no. Their names in the inventory must not change later."""
+        return self.state / "tidy"
+
+    @property
     def db_names(self) -> list[str]:
         return [f"db{number}" for number in range(1, self.db_hosts + 1)]
 
@@ -126,6 +131,9 @@ class Config:
         power, dedicated = kind == POWER_COMPANION, kind == PRODUCTION_COMPANION
         name, routed = f"{self.name}-{kind}", not (power or dedicated)
         return replace(self, name=name, state=state, routed=routed, journaled=power, dedicated=dedicated)
+
+    def with_companions(self) -> list[Config]:
+        return [*(self.companion(kind) for kind in COMPANIONS), self]
 
     def laid_out(self, layout: layouts.Layout) -> Config:
         """Return this configuration with the hosts and places of a named layout."""
@@ -256,4 +264,4 @@ def _read(given: Mapping[str, str], defaults: Mapping[str, str], checkout: Path)
     )
     config = _companion(config, companion, layout)
     _check_places(config)
-    return config
+    return replace(config, untidy=False) if config.tidy_marker.exists() and not given.get("LAB_UNTIDY") else config

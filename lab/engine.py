@@ -106,7 +106,7 @@ def _start() -> None:
         process = subprocess.Popen(
             ["dockerd"], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, cwd="/"
         )
-    _pid_file().write_text(f"{process.pid} {_start_time(process.pid)}\n")
+    _pid_file().write_text(f"{identity(process.pid)}\n")
 
     def responds() -> bool:
         if process.poll() is not None:
@@ -125,19 +125,26 @@ def _stat(pid: int) -> list[str]:
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
-def _start_time(pid: int) -> str:
-    """Return the process start time in clock ticks since boot, which detects PID reuse."""
-    return _stat(pid)[19]
+def identity(pid: int) -> str:
+    """Return the PID with the process's start time in clock ticks since boot, which detects PID reuse."""
+    return f"{pid} {_stat(pid)[19]}"
+
+
+def running(process: str) -> int | None:
+    """Return the PID of the process with this ``identity`` if it is still running."""
+    try:
+        pid = int(process.partition(" ")[0])
+        return pid if _alive(pid) and identity(pid) == process else None
+    except (OSError, ValueError):
+        return None
 
 
 def started_by_lab() -> int | None:
     """Return the PID of the engine if a lab started it and it is still running."""
     try:
-        pid, began = _pid_file().read_text().split()
-        same = _alive(int(pid)) and _start_time(int(pid)) == began
-    except (OSError, ValueError):
+        return running(_pid_file().read_text().strip())
+    except OSError:
         return None
-    return int(pid) if same else None
 
 
 def stop_ours() -> None:

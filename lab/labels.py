@@ -9,6 +9,7 @@ CHECKOUT = "lossless.mysql_ha.checkout"
 HOST = "lossless.mysql_ha.host"
 LAYOUT = "lossless.mysql_ha.layout"
 SPARE = "lossless.mysql_ha.spare"
+OWNER = "lossless.mysql_ha.owner"
 
 
 def labels(config: Config, host: str | None = None) -> dict[str, str]:

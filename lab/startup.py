@@ -1,4 +1,4 @@
-"""Start a lab: its engine, its hosts, and the distance between them."""
+"""Start and remove a lab: its engine, its hosts, and the distance between them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,18 @@ from pathlib import Path
 
 from docker import DockerClient
 
-from lab import collection_tree, conda_forge, distance, engine, faults, hosts, installation, inventory, reference
+from lab import (
+    collection_tree,
+    conda_forge,
+    distance,
+    engine,
+    faults,
+    hosts,
+    installation,
+    inventory,
+    reference,
+    scratch,
+)
 from lab.config import Config
 from lab.distance import links
 from lab.errors import LabError
@@ -19,6 +30,7 @@ def up(conf: Config) -> None:
         links.parse(conf.distance)
     with engine.in_use():
         client = engine.ensure()
+        scratch.remove_abandoned(client)
         collection_tree.ensure()
         conda_forge.ensure_mysql(conf.mysqld, conf.next_mysqld)
         _settle_platform(client, conf)
@@ -27,6 +39,26 @@ def up(conf: Config) -> None:
     if conf.distance or wanted != links.NONE:
         distance.apply(conf, faults.open_lab(conf).where, wanted)
         log_progress(f"distance: {wanted}")
+
+
+def remove(client: DockerClient, conf: Config) -> None:
+    """Remove the lab and its companions, with their data."""
+    for lab in conf.with_companions():
+        hosts.down(client, lab)
+        distance.forget(lab)
+        for file in (lab.inventory, lab.reference_marker, lab.tidy_marker):
+            file.unlink(missing_ok=True)
+    scratch.remove_abandoned(client)
+
+
+def renew(conf: Config) -> None:
+    """Replace the lab, in whatever state it is, by new hosts."""
+    with engine.in_use():
+        is_reference = conf.reference_marker.exists() and not conf.packages_mysql
+        remove(engine.ensure(), conf)
+        if is_reference:
+            conf.reference_marker.touch()
+        up(conf)
 
 
 def _settle_platform(client: DockerClient, conf: Config) -> None:
@@ -41,9 +73,12 @@ def _settle_platform(client: DockerClient, conf: Config) -> None:
     has = next((Path(each["Source"]).name for each in mounts if each["Destination"] == installation.CURRENT), "")
     described = f"lab {conf.name} exists with {has or f'MySQL {reference.DISTRIBUTION_SERIES}'}"
     if not existing:
+        conf.state.mkdir(parents=True, exist_ok=True)
         if is_for_drill and not conf.packages_mysql:
-            conf.state.mkdir(parents=True, exist_ok=True)
             conf.reference_marker.touch()
+        conf.tidy_marker.unlink(missing_ok=True)
+        if not conf.untidy:
+            conf.tidy_marker.touch()
     elif named and has != (conf.mysqld.name if conf.mysqld else ""):
         raise LabError(f"LAB_MYSQLD={named}: {described}; run make lab-down first, or choose another LAB_NAME")
     elif is_for_drill and not named and conf.packages_mysql:

@@ -9,7 +9,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from lab import config
+from lab import config, scratch
 from lab.image import tag
 
 WITHOUT_SYNC = ("--security-opt", f"seccomp={Path(__file__).with_name('without_sync.json')}")
@@ -38,12 +38,23 @@ performance_schema_error_size=0
 )
 """Options that spare each start of mysqld the files and buffers that no test reads. The lab's hosts have them all."""
 
+_CREATING = (("run",), ("network", "create"), ("volume", "create"))
+
 
 def docker(*arguments: str, given: str | None = None, check: bool = True) -> str:
+    """Run docker. What it creates is labelled, so that the next run removes it if this process is killed."""
+    for command in _CREATING:
+        if arguments[: len(command)] == command:
+            arguments = (*command, "--label", scratch.label(), *arguments[len(command) :])
     done = subprocess.run(["docker", *arguments], input=given, capture_output=True, text=True, check=False)
     if check and done.returncode:
         raise AssertionError(f"docker {' '.join(arguments)[:300]}: {(done.stderr or done.stdout)[-3000:]}")
     return done.stdout.strip()
+
+
+def volume(name: str, mount_point: str) -> tuple[str, str]:
+    """Create a named volume, and return the option of ``docker run`` that mounts it."""
+    return "-v", f"{docker('volume', 'create', name)}:{mount_point}"
 
 
 @functools.cache

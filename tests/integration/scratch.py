@@ -12,17 +12,17 @@ import ipaddress
 import re
 import ssl
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import pymysql
 import pymysql.cursors
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
-from containers import SMALL_SERVER, WITHOUT_SYNC, docker, image
+from containers import SMALL_SERVER, WITHOUT_SYNC, docker, image, volume
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -37,6 +37,7 @@ ADMIN = "lossless_admin"
 CLONE = "lossless_clone"
 REPLICATION_PREFIX = "lossless_repl_"
 LARGEST = 5
+Built = TypeVar("Built")
 
 CONFIG = """[mysqld]
 user=mysql
@@ -194,7 +195,7 @@ class Server:
         self._script = script
         docker(
             *("run", "-d", "--name", self.container, "--network", self.farm.name, "--ip", self.address),
-            *("--cap-add", "SYS_NICE", "-v", f"{self.volume}:/var/lib/mysql", "-v", f"{self.farm.files}:/scratch:ro"),
+            *("--cap-add", "SYS_NICE", *volume(self.volume, "/var/lib/mysql"), "-v", f"{self.farm.files}:/scratch:ro"),
             *("-v", f"{self.farm.template}:/template:ro", *WITHOUT_SYNC, *of_installation()),
             *("--entrypoint", "bash", image(), "-c", script),
         )
@@ -306,6 +307,7 @@ class Farm:
         self._network = self._free_network()
         self.layout = 0
         """Increases whenever the servers are recreated."""
+        self._shared: tuple[object, int, Any] = (None, 0, None)
         self.servers = {number: Server(self, number) for number in range(1, LARGEST + 1)}
         self._certificates()
         self.dialect = Dialect(self._version())
@@ -380,7 +382,7 @@ class Farm:
             " && rm -f /var/lib/mysql/{auto.cnf,binlog.*,*.dblwr} || { tail -20 /tmp/log; exit 1; }"
         )
         docker(
-            *("run", "--rm", "--entrypoint", "bash", "-v", f"{self.template}:/var/lib/mysql"),
+            *("run", "--rm", "--entrypoint", "bash", *volume(self.template, "/var/lib/mysql")),
             *("-v", f"{self.files}:/scratch:ro", *WITHOUT_SYNC, *of_installation(), image(), "-c", script),
         )
 
@@ -400,6 +402,13 @@ class Farm:
         for server in chosen:
             server.wait()
         return chosen
+
+    def shared(self, build: Callable[[Farm], Built]) -> Built:
+        """Return what ``build`` has made of the servers. It runs again if another test has replaced them since."""
+        if self._shared[:2] != (build, self.layout):
+            built = build(self)
+            self._shared = (build, self.layout, built)
+        return self._shared[2]
 
     def empty(self) -> None:
         self.layout += 1

@@ -25,9 +25,11 @@ from lab import (
     hosts,
     image,
     inventory,
+    labels,
     mirror,
     names,
     network,
+    scratch,
     verdict,
 )
 from lab.errors import LabError
@@ -81,6 +83,14 @@ def test_invalid_setting_gives_one_line_error_naming_the_variable(tmp_path: Path
     with pytest.raises(LabError, match=next(iter(environ))) as caught:
         config.load(environ, tmp_path)
     assert "\n" not in str(caught.value)
+
+
+def test_lab_that_was_created_tidy_stays_tidy_unless_it_is_asked_otherwise(tmp_path: Path) -> None:
+    new = conf(tmp_path)
+    new.state.mkdir(parents=True)
+    new.tidy_marker.touch()
+    assert new.untidy and not conf(tmp_path).untidy
+    assert conf(tmp_path, LAB_UNTIDY="yes").untidy and conf(tmp_path, LAB_COMPANION="routed").untidy
 
 
 def test_zones(tmp_path: Path) -> None:
@@ -287,7 +297,7 @@ def test_engine_that_a_lab_started_is_stopped_unless_another_lab_is_starting(
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
 def test_engine_is_not_stopped_while_another_lab_is_being_removed(fake_dockerd, tmp_path, monkeypatch):
-    (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} {engine._start_time(fake_dockerd.pid)}\n")
+    (tmp_path / "dockerd.pid").write_text(f"{engine.identity(fake_dockerd.pid)}\n")
     running = []
 
     def another_lab_finishes_first(*_arguments):
@@ -295,9 +305,8 @@ def test_engine_is_not_stopped_while_another_lab_is_being_removed(fake_dockerd, 
         running.append(engine.started_by_lab())
 
     monkeypatch.setattr(engine, "connect", mock.MagicMock)
-    monkeypatch.setattr(cli.hosts, "down", another_lab_finishes_first)
+    monkeypatch.setattr(cli.startup, "remove", another_lab_finishes_first)
     monkeypatch.setattr(cli.hosts, "labs", mock.Mock(return_value=[]))
-    monkeypatch.setattr(cli.distance, "forget", mock.Mock())
     assert cli.down(mock.Mock(command="down"), mock.Mock()) == 0
     assert set(running) == {fake_dockerd.pid}
     assert engine.started_by_lab() is None
@@ -309,10 +318,9 @@ def test_logs_include_companion_labs_and_continue_after_a_stopped_host(monkeypat
         "companion": [SimpleNamespace(name="db3", status="running")],
     }
     monkeypatch.setattr(engine, "require", mock.Mock())
-    monkeypatch.setattr(cli, "_with_companions", lambda _config: labs)
     monkeypatch.setattr(cli.hosts, "containers", lambda _client, lab: labs[lab])
     monkeypatch.setattr(cli.hosts, "execute", lambda host, command, check: f"{command[0]} on {host.name}")
-    assert cli.logs(mock.Mock(), mock.Mock()) == 0
+    assert cli.logs(mock.Mock(), mock.Mock(with_companions=lambda: labs)) == 0
     assert capsys.readouterr().out == (
         "=== db1: exited\n=== db2: running\njournalctl on db2\n=== db3: running\njournalctl on db3\n"
     )
@@ -436,3 +444,23 @@ def test_leftover_hosts_of_a_deleted_checkout_are_recreated(lab: faults.Lab, tmp
         assert up().isdisjoint(first)
     finally:
         hosts.down(lab.client, conf)
+
+
+@pytest.mark.lab
+def test_containers_of_a_killed_test_are_removed_and_those_of_a_running_one_stay(lab: faults.Lab) -> None:
+    client, name = lab.client, f"{lab.config.name}-abandoned"
+    with subprocess.Popen(["sleep", "600"]) as owner:
+        owned = {labels.OWNER: engine.identity(owner.pid)}
+        client.networks.create(name, labels=owned)
+        client.volumes.create(name, labels=owned)
+        options = {"name": name, "network": name, "volumes": [f"{name}:/data"], "labels": owned, "detach": True}
+        client.containers.run(image.tag(lab.config), ["600"], entrypoint="sleep", **options)
+
+        def left() -> list[int]:
+            scratch.remove_abandoned(client)
+            kinds = (client.containers, client.networks, client.volumes)
+            return [len(kind.list(filters={"name": name})) for kind in kinds]
+
+        while_running = left()
+        owner.kill()
+    assert (while_running, left()) == ([1, 1, 1], [0, 0, 0])

@@ -60,9 +60,8 @@ class Host:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        scratch.docker("rm", "-f", name, check=False)
         scratch.docker(
-            *("run", "-d", "--name", name, "-v", f"{ROOT}:{ROOT}:ro", "-v", f"{name}:/srv"),
+            *("run", "-d", "--name", name, "-v", f"{ROOT}:{ROOT}:ro", "-v", "/srv"),
             *("--entrypoint", "sleep", scratch.image(), "infinity"),
         )
         self.root(SETUP)
@@ -84,8 +83,7 @@ class Host:
         return json.loads(done.stdout)
 
     def close(self) -> None:
-        scratch.docker("rm", "-f", self.name, check=False)
-        scratch.docker("volume", "rm", "-f", self.name, check=False)
+        scratch.docker("rm", "-f", "-v", self.name, check=False)
 
 
 @pytest.fixture

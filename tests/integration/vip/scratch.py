@@ -24,7 +24,7 @@ from containers import SMALL_SERVER, docker, image
 from .commands import Commands
 
 CHECKOUT = Path(__file__).resolve().parents[3]
-NAME = os.environ.get("VIP_SCRATCH", "vipscratch")
+NAME = f"vip-scratch-{os.getpid()}"
 LIBRARY = "/usr/lib/lossless-mysql-ha"
 PYTHON = ("env", f"PYTHONPATH={LIBRARY}", "python3")
 PACKAGE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper"
@@ -312,7 +312,6 @@ class Site:
     """Three database hosts that replicate with semi-sync, k=1, and an application host."""
 
     def __init__(self) -> None:
-        self._remove()
         self.v4 = self._network()
         self.vips = [str(self.v4[100]), str(V6[100])]
         self.hosts = {name: Host(self, name, number) for number, name in enumerate((*DATABASES, "app1"), start=1)}
@@ -443,11 +442,8 @@ class Site:
             self._clients.pop().end()
 
     def close(self) -> None:
-        self._remove()
-        for host in self.hosts.values():
-            host.commands.close()
-
-    def _remove(self) -> None:
         for name in (*DATABASES, "app1", "thief"):
             docker("rm", "-f", "-v", f"{NAME}-{name}", check=False)
         docker("network", "rm", NAME, check=False)
+        for host in self.hosts.values():
+            host.commands.close()
