@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The repository of every release goes off-site and back, is restored, and is reported as not authenticated."""
+"""The repository of every release goes off-site and back, is restored, and is authenticated if it is signed."""
 
 from __future__ import annotations
 
@@ -21,12 +21,17 @@ from tests.unit.backup.fake_remote import Shelf
 
 backup_host = released.backup_host
 pytestmark = [released.pytestmark, pytest.mark.long, pytest.mark.timeout(400)]
+ORDERS = {"1e4ae68": "6 30.00", "2834d3e7": "4 11.00", "02e7e171": "4 13.00", "5925e40b": "4 22.00"}
+UNSIGNED = ("1e4ae68", "2834d3e7", "02e7e171")
 
 
-@pytest.mark.parametrize(
-    ("release", "orders"), [("1e4ae68", "6 30.00"), ("2834d3e7", "4 11.00"), ("02e7e171", "4 13.00")]
-)
-def test_released_repository_is_restored_from_its_off_site_copy(backup_host, tmp_path, release, orders):
+def test_no_stored_repository_is_left_out():
+    stored = STORED.parent.glob("stored-*/backup-repository.tgz")
+    assert {each.parent.name.removeprefix("stored-") for each in stored} == set(ORDERS)
+
+
+@pytest.mark.parametrize("release", ORDERS)
+def test_released_repository_is_restored_from_its_off_site_copy(backup_host, tmp_path, release):
     subprocess.run(
         ["tar", "xzf", STORED.with_name(f"stored-{release}") / "backup-repository.tgz"], cwd=tmp_path, check=True
     )
@@ -39,7 +44,7 @@ def test_released_repository_is_restored_from_its_off_site_copy(backup_host, tmp
     record.close()
     found = RepositoryDownload(str(tmp_path / release), repository.cluster, remote, trust=trust).run()
     assert found["missing"] == found["conflicts"] == {}
-    assert found["not_authenticated"] == [*sorted(uploaded), "stream/index.jsonl"]
+    assert found["not_authenticated"] == ([*sorted(uploaded), "stream/index.jsonl"] if release in UNSIGNED else [])
 
     directory, into = f"/srv/{release}", f"/srv/restored/{release}"
     scratch.docker("cp", str(tmp_path / release), f"{backup_host}:/srv")
@@ -48,5 +53,6 @@ def test_released_repository_is_restored_from_its_off_site_copy(backup_host, tmp
     query = "SELECT COUNT(*), SUM(amount) FROM shop.orders"
     rows = scratch.docker("exec", backup_host, "mysql", f"--defaults-file={restored['login']}", "-NBe", query)
     run_module(backup_host, "mysql_restore", into=into, state="absent")
-    assert rows.split() == orders.split()
-    assert restored["authenticated"] is False and "is not authenticated" in restored["warnings"][0]
+    assert rows.split() == ORDERS[release].split()
+    assert restored["authenticated"] is (release not in UNSIGNED)
+    assert ("is not authenticated" in str(restored["warnings"])) is (release in UNSIGNED)

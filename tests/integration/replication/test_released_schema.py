@@ -55,7 +55,9 @@ def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: 
 
 
 @released_data.required
-@pytest.mark.parametrize(("release", "sidecars", "withdrawn"), [("2834d3e7", 3, []), ("02e7e171", 0, ["db3"])])
+@pytest.mark.parametrize(
+    ("release", "sidecars", "withdrawn"), [("2834d3e7", 3, []), ("02e7e171", 0, ["db3"]), ("5925e40b", 0, [])]
+)
 def test_sidecars_and_withdrawn_proofs_outlast_a_new_record(release, sidecars, withdrawn, fresh):
     _server, session = load(fresh(1), (released_data.stored_by(release) / "lossless_ha.sql").read_bytes())
     schema.create(session, within=5)

@@ -117,7 +117,8 @@ def check_journals(directory: Path) -> None:
         path.write_text("".join(begun))
         run = journal.read_run(place, name)
         assert run is not None and len(run.records) == len(begun)
-        assert run.request and run.term and run.run_id == path.stem
+        assert run.request and run.run_id == path.stem
+        assert run.term or run.last(journal.FORCED)["term"], "the term that it ends, or the one that it forces"
 
 
 @with_database_host
@@ -163,6 +164,13 @@ def test_history_journals_and_archive_of_a_withdrawn_proof_are_readable(records:
     manifest = archive.load(str(directory))
     assert manifest["found"].endswith(":1032-1120")
     assert list(archive.objects(str(directory), manifest)) == lines(directory / "rows.jsonl")
+
+
+@released_data.required
+def test_history_and_journals_of_write_stalls_and_a_forced_promotion_are_readable(tmp_path: Path) -> None:
+    stored = unpack(released_data.stored_by("5925e40b") / "records.tgz", tmp_path)
+    check_history(stored)
+    check_journals(stored / "journal")
 
 
 @released_data.required
