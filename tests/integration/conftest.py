@@ -135,20 +135,20 @@ def fresh(farm: scratch.Farm) -> Any:
     return make
 
 
-_converged: dict[str, Any] = {}
+def _converged(farm: scratch.Farm) -> Cluster:
+    cluster = Cluster(farm, farm.fresh(3))
+    cluster.converge()
+    return cluster
 
 
 @pytest.fixture
 def lossless(farm: scratch.Farm) -> Cluster:
     """Return three converged servers, rebuilt only if another test has replaced them."""
-    if _converged.get("layout") != farm.layout:
-        _converged["cluster"] = Cluster(farm, farm.fresh(3))
-        _converged["layout"] = farm.layout
-        _converged["cluster"].converge()
-    primary, *replicas = _converged["cluster"].servers
+    cluster = farm.shared(_converged)
+    primary, *replicas = cluster.servers
     # Do not let a test inherit the previous test's replication lag.
     for replica in replicas:
         threads = replica.replica()
         if threads.get("Replica_IO_Running") == threads.get("Replica_SQL_Running") == "Yes":
             replica.catches_up(primary)
-    return _converged["cluster"]
+    return cluster

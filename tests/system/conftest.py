@@ -1,30 +1,31 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fixtures that reduce the CPU use of the lab hosts during these tests and restore the hosts afterwards."""
+"""The state in which a test needs the lab. Each fixture establishes it, whatever ran before."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
-from harness import keeper
-from harness.hosts import Hosts
+from harness.cluster import Cluster
 
-_PAUSED_MARKER = "/run/keeper-rests"
+from . import playbooks
+
+_INSTALLED = ("/etc/lossless-mysql-ha", "/usr/lib/lossless-mysql-ha")
 
 
-@pytest.fixture(scope="module", autouse=True)
-def pause_keepers(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Stop the keepers between the deployment tests and the drills: their polling takes a third of a slow core."""
-    hosts = Hosts()
-    servers = [name for name in hosts.names if name.startswith("db")]
-    for name in servers:
-        hosts.run(
-            name, "sh", "-c", f"[ ! -e {_PAUSED_MARKER} ] || {{ rm {_PAUSED_MARKER}; systemctl start {keeper.UNIT}; }}"
-        )
-    yield
-    modules = {item.path.name for item in request.session.items}
-    last_deployment = "test_own_playbook.py" if "test_own_playbook.py" in modules else "test_deploy.py"
-    if request.path.name == last_deployment and "test_drill.py" in modules:
-        for name in servers:
-            hosts.run(name, "sh", "-c", f"touch {_PAUSED_MARKER}; systemctl stop {keeper.UNIT}")
+def _make(target: str) -> None:
+    done = playbooks.make(target)
+    assert done.returncode == 0, playbooks.end(done.stdout)
+
+
+@pytest.fixture
+def new_hosts() -> None:
+    """Provide hosts on which the collection has installed nothing."""
+    if any(playbooks.on_host(host, "ls", "-d", *_INSTALLED).strip() for host in playbooks.HOSTS):
+        _make("lab-new")
+
+
+@pytest.fixture
+def deployed() -> Cluster:
+    """Return a lossless semi-sync cluster. Any server may be its primary."""
+    _make("deployed")
+    return Cluster.open()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A user's first steps on the lab: deploy, deploy again, switch over. Run in this order on one cluster."""
+"""A user's first steps on the lab: deploy, deploy again, switch over."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.cluster import Cluster
 from lab.names import short_name
 
 from . import playbooks
@@ -53,18 +54,31 @@ def process_lists(tmp_path: Path) -> Iterator[Callable[[], list[str]]]:
     end()
 
 
+@pytest.mark.usefixtures("new_hosts")
 def test_check_mode_succeeds_on_new_hosts() -> None:
     done = playbooks.playbook("site", "--check", "--diff")
     assert done.returncode == 0, playbooks.end(done.stdout)
     assert not any(secret in done.stdout for secret in playbooks.secrets())
 
 
-def test_site_deploys(record_property: pytest.RecordProperty) -> None:
-    done = playbooks.playbook("site")
-    assert done.returncode == 0, playbooks.end(done.stdout)
+@pytest.mark.main_job("deployment")
+@pytest.mark.usefixtures("new_hosts")
+def test_site_deploys(tmp_path: Path) -> None:
+    done = playbooks.playbook("site", "-e", f"mysql_ha_report_directory={tmp_path}")
+    assert done.returncode == 0 and "lossless: primary" in done.stdout, playbooks.end(done.stdout)
+    reports = [path.read_text() for path in tmp_path.iterdir()]
+    assert reports and not any(secret in text for secret in secrets() for text in (done.stdout, *reports))
+
+
+@pytest.fixture
+def first_is_primary(deployed: Cluster) -> None:
+    if deployed.primary().name != "db1":
+        done = playbooks.playbook("switchover", "-e", "mysql_ha_primary=db1")
+        assert done.returncode == 0, playbooks.end(done.stdout)
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("deployed")
 def test_option_file_that_mysqld_would_ignore_is_refused() -> None:
     modes = {"db2": "0400", "db3": "0666"}
     try:
@@ -78,10 +92,11 @@ def test_option_file_that_mysqld_would_ignore_is_refused() -> None:
     assert done.returncode and set(map(short_name, named)) == set(modes), playbooks.end(done.stdout)
 
 
+@pytest.mark.usefixtures("first_is_primary")
 def test_second_run_is_idempotent_and_switchover_leaks_no_password(
     process_lists: Callable[[], list[str]],
 ) -> None:
-    """Molecule's scenario begins with a second ``site``."""
+    """Molecule's scenario begins with a second ``site``, and a switchover to db1 that has nothing to do."""
     done = playbooks.run("molecule", "-vvv", "test", "--scenario-name", "switchover")
     assert done.returncode == 0, playbooks.end(done.stdout)
     site, recap, _others = done.stdout.split("\nPLAY RECAP", 2)

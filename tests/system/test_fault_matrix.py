@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Gate scenarios of the fault matrix, driven by the manager, on the lab that test_deploy.py deployed."""
+"""Gate scenarios of the fault matrix, driven by the manager."""
 
 from __future__ import annotations
 
@@ -9,13 +9,15 @@ from typing import Any
 
 import pytest
 
+from harness.cluster import Cluster
+
 from . import playbooks
 
 UNIT = "lossless-mysql-ha-manager"
 
 
 @pytest.fixture
-def manager() -> Iterator[None]:
+def manager(deployed: Cluster) -> Iterator[None]:
     """Run the manager for this test only: it would pre-empt the failover of playbook-driven drills."""
     done = playbooks.playbook("manager")
     assert done.returncode == 0, playbooks.end(done.stdout)

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The consistency check under load finds exactly the injected differences, and the drill detects its mutants.
-
-They run on the lab that test_deploy.py deployed.
-"""
+"""The consistency check under load finds exactly the injected differences, and the drill detects its mutants."""
 
 from __future__ import annotations
 

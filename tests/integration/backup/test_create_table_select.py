@@ -10,10 +10,10 @@ import uuid
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from module_runner import ROOT
 
 # pylint: disable-next=unused-import
-from test_full import cluster, pitr_cluster, streamed  # noqa: F401 - fixtures
+from backup_cluster import cluster, pitr_cluster, streamed  # noqa: F401 - fixtures
+from module_runner import ROOT
 from test_xa_restore import on_copy, restore
 from waiting import eventually
 

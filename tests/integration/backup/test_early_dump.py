@@ -7,11 +7,11 @@ import json
 
 import pytest
 import scratch
-from module_runner import ROOT, Call, play
-from test_exact_definitions import COPY, archived, lend_mydumper
 
 # pylint: disable-next=unused-import
-from test_full import REPOSITORY, Cluster, cluster, pitr_cluster  # noqa: F401
+from backup_cluster import REPOSITORY, Cluster, cluster, pitr_cluster  # noqa: F401
+from module_runner import ROOT, Call, play
+from test_exact_definitions import COPY, archived, lend_mydumper
 
 from harness import released
 

@@ -18,11 +18,11 @@ import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
-from module_runner import ROOT, Call, play
-from odd_definitions import BEHAVIOUR, ODD, OTHER_CLIENTS
 
 # pylint: disable-next=unused-import
-from test_full import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401
+from backup_cluster import IN_FORCE, PASSWORD, REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401
+from module_runner import ROOT, Call, play
+from odd_definitions import BEHAVIOUR, ODD, OTHER_CLIENTS
 from waiting import eventually
 
 from tests import prerequisites

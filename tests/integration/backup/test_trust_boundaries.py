@@ -11,10 +11,10 @@ import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, password_hash
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session, StatementFailed
-from module_runner import Call, play
 
 # pylint: disable-next=unused-import
-from test_full import PASSWORD, REPOSITORY, cluster, pitr_cluster, streamed  # noqa: F401
+from backup_cluster import PASSWORD, REPOSITORY, cluster, pitr_cluster, streamed  # noqa: F401
+from module_runner import Call, play
 from waiting import eventually
 
 pytestmark = pytest.mark.long

@@ -13,10 +13,10 @@ from typing import Any
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from module_runner import ROOT
 
 # pylint: disable-next=unused-import
-from test_full import REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401 - fixtures
+from backup_cluster import REPOSITORY, Cluster, cluster, pitr_cluster, streamed  # noqa: F401 - fixtures
+from module_runner import ROOT
 from waiting import eventually
 from xa_client import prepare, xid
 

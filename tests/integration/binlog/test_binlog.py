@@ -99,8 +99,7 @@ class Host:
         return int(self.sh(f"stat -c %s /data/mysql/{name}"))
 
 
-@pytest.fixture(scope="module")
-def host() -> Iterator[Host]:
+def new_host() -> Iterator[Host]:
     if not shutil.which("docker") or not image():
         pytest.skip("needs Docker and the lab's image: make lab-up")
     name = f"binlog-{uuid.uuid4().hex[:8]}"
@@ -123,6 +122,9 @@ def host() -> Iterator[Host]:
     finally:
         docker("rm", "-f", "-v", name, check=False)
 
+
+host = pytest.fixture(new_host, scope="module", name="host")
+crashing_host = pytest.fixture(new_host, name="crashing_host")
 
 WORKLOAD = """
 CREATE DATABASE bank; USE bank;
@@ -216,9 +218,9 @@ def test_reader_matches_mysqlbinlog_for_every_file(host: Host) -> None:
     assert total > 550
 
 
-def test_torn_tail_offset_matches_crash_recovery(host: Host) -> None:
+def test_torn_tail_offset_matches_crash_recovery(crashing_host: Host) -> None:
     """After a kill during a large write, the reader's ``whole`` offset is where mysqld truncates at startup."""
-    torn = 0
+    host, torn = crashing_host, 0
     large = ",".join("(REPEAT('x',16000000))" for _turn in range(6))
     for _turn in range(12):
         host.sql("FLUSH BINARY LOGS; INSERT INTO bank.entry(account, cents) VALUES(9, 9)")

@@ -14,9 +14,9 @@ import itertools
 import json
 import random
 import struct
+import tempfile
 import threading
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -260,12 +260,15 @@ def docker_bytes(server: Server, path: str) -> bytes:
     return base64.b64decode(docker("exec", server.container, "base64", path))
 
 
-@pytest.fixture(scope="module")
-def primary(farm: Any) -> Iterator[Primary]:
+def make_primary(farm: Any) -> Primary:
     made = Primary(farm.fresh(1)[0])
     made.make()
-    yield made
-    made.connection.close()
+    return made
+
+
+@pytest.fixture
+def primary(farm: Any) -> Primary:
+    return farm.shared(make_primary)
 
 
 def mismatches(primary: Primary, image: Any, expected: dict[str, str | None], *, partial: bool) -> list[str]:
@@ -438,11 +441,15 @@ class ReplicaPair:
             primary.close()
 
 
-@pytest.fixture(scope="module")
-def both(farm: Any, tmp_path_factory: pytest.TempPathFactory) -> ReplicaPair:
-    made = ReplicaPair(farm.fresh(2), tmp_path_factory.mktemp("archives"))
+def make_pair(farm: Any) -> ReplicaPair:
+    made = ReplicaPair(farm.fresh(2), Path(tempfile.mkdtemp(dir=farm.files)))
     made.make()
     return made
+
+
+@pytest.fixture
+def both(farm: Any) -> ReplicaPair:
+    return farm.shared(make_pair)
 
 
 def row_differences(found: Comparison) -> list[Any]:
@@ -588,6 +595,7 @@ def test_concurrent_writes_cause_no_false_difference(both: ReplicaPair) -> None:
         stop.set()
         for thread in threads:
             thread.join()
+        source.run("DROP TABLE busy")
 
 
 class AlteredTable:

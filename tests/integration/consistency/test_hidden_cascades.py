@@ -112,9 +112,11 @@ def recent(family: Family, index: str) -> dict[str, set[str]]:
 def test_recent_binlog_checks_child_tables(family: Family) -> None:
     index = str(family.logs / "binlog.index")
     assert set(recent(family, index)) == {"pass"}
+    child = family.replica.value("COALESCE(child, 'NULL') FROM fk_apart.grandchild WHERE id = 111")
     family.change_without_binlog("DELETE FROM fk_apart.grandchild WHERE id = 111")
-    assert recent(family, index)["different"] == {"grandchild"}
-    family.change_without_binlog("INSERT INTO fk_apart.grandchild VALUES (111, NULL)")
+    found = recent(family, index)
+    family.change_without_binlog(f"INSERT INTO fk_apart.grandchild VALUES (111, {child})")
+    assert found["different"] == {"grandchild"}
 
 
 @pytest.fixture(scope="module")
@@ -164,6 +166,15 @@ def test_rows_not_restored_by_rewind_are_detected(
     family.change_without_binlog(found)
 
 
+@pytest.fixture
+def rows_restored(undone: tuple[Family, str]) -> Iterator[None]:
+    yield
+    family, _path = undone
+    family.primary.sql("SET sql_log_bin = 0", *ROWS)
+    family.change_without_binlog(*ROWS)
+
+
+@pytest.mark.usefixtures("rows_restored")
 def test_replace_that_cascades_only_on_the_replica(undone: tuple[Family, str], tmp_path: Path) -> None:
     """The child rows remain on the primary, although its binlog claims to include all cascades."""
     family, _path = undone

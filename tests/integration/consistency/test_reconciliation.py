@@ -109,6 +109,7 @@ def pair(farm: Any) -> CheckedPair:
     return made
 
 
+@pytest.mark.main_job("consistency")
 def test_all_modes_together_pass_and_change_nothing(pair: CheckedPair) -> None:
     before = scratch.snapshot_servers([pair.primary, pair.replica])
     asked = {"modes": ["whole", "snapshot", "business"], "assertions": ASSERTIONS, "admin_user": scratch.ADMIN,
@@ -176,6 +177,7 @@ def first_of(every: Sequence[Any], few: int) -> list[Any]:
     return [each if place < few else pytest.param(each, marks=pytest.mark.long) for place, each in enumerate(every)]
 
 
+@pytest.mark.main_job("consistency")
 @pytest.mark.usefixtures("restore_replica")
 @pytest.mark.parametrize("injected", first_of(PLANTED, 3), ids=lambda injected: injected.sql)
 def test_injected_difference_is_detected_and_repair_plan_fixes_it(pair: CheckedPair, injected: Injected) -> None:
@@ -400,6 +402,7 @@ def writing(pair: CheckedPair) -> Iterator[Callable[[], int]]:
     finally:
         over.set()
         writer.join()
+        pair.primary.sql("DELETE FROM run.journal WHERE what REGEXP '^[0-9]+$'")
         pair.caught_up()
 
 
@@ -595,9 +598,17 @@ def test_statement_binlog_format_does_not_pass(pair: CheckedPair) -> None:
     assert pair.compare()["verdict"] == "pass"
 
 
-# Keep this test last: errant transactions cannot be removed from the replica.
+@pytest.fixture
+def errant_transaction(pair: CheckedPair) -> Iterator[None]:
+    """A GTID cannot be removed from the replica, so the primary gets it afterwards, with the same statement."""
+    gtid = f"SET gtid_next = '{pair.replica.uuid()}:1'"
+    pair.replica.sql(gtid, "CREATE DATABASE its_own")
+    yield
+    pair.primary.sql(gtid, "CREATE DATABASE its_own")
+
+
+@pytest.mark.usefixtures("errant_transaction")
 def test_errant_transactions_are_reported(pair: CheckedPair) -> None:
-    pair.replica.sql("CREATE DATABASE its_own")
     result = pair.compare()
     assert (result["verdict"], [each["code"] for each in result["servers"]]) == ("different", ["errant_transactions"])
     assert verdicts(result) == PASSED

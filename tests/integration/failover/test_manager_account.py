@@ -124,8 +124,7 @@ def test_manager_switches_over_and_fails_over_with_its_own_account(
 
 
 # --- its limits, on one server ---------------------------------------------------------------------------------------
-@pytest.fixture(scope="module")
-def server(farm: scratch.Farm) -> scratch.Server:
+def make_server(farm: scratch.Farm) -> scratch.Server:
     """A writable server with the collection's schema and an application."""
     (made,) = farm.fresh(1)
     made.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF", *schema.CREATE)
@@ -134,6 +133,11 @@ def server(farm: scratch.Farm) -> scratch.Server:
     made.sql("CREATE USER app_owner@localhost IDENTIFIED BY 'x'", "GRANT ALL ON app.* TO app_owner@localhost")
     made.sql("CREATE DEFINER=app_owner@localhost EVENT app.tick ON SCHEDULE EVERY 1 HOUR DO DO 1")
     return made
+
+
+@pytest.fixture
+def server(farm: scratch.Farm) -> scratch.Server:
+    return farm.shared(make_server)
 
 
 def attempt(server: scratch.Server, *statements: str, port: int = 33062) -> int:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An InnoDB Cluster on real servers, as one ordered scenario: migration from semi-sync, faults, and dissolution."""
+"""An InnoDB Cluster on real servers, with its migration from semi-sync, faults, and dissolution."""
 
 from __future__ import annotations
 
@@ -103,14 +103,23 @@ class Scenario:
 
 
 @pytest.fixture(scope="module")
-def before(farm, new_cluster, tmp_path_factory):
-    return Scenario(new_cluster(farm, farm.fresh(3)), tmp_path_factory.mktemp("journal"))
+def make_scenario(new_cluster, tmp_path_factory):
+    return lambda farm: Scenario(new_cluster(farm, farm.fresh(3)), tmp_path_factory.mktemp("journal"))
 
 
 @pytest.fixture
-def scenario(before):
-    before.converge(migrate=True, mode="single_primary", primary="s1")
-    return before
+def before(farm, make_scenario):
+    """Return new servers that run semi-sync."""
+    farm.empty()
+    return farm.shared(make_scenario)
+
+
+@pytest.fixture
+def scenario(farm, make_scenario):
+    """Return the servers as a group with the primary s1."""
+    found = farm.shared(make_scenario)
+    found.converge(migrate=True, mode="single_primary", primary="s1")
+    return found
 
 
 def test_refused_migration_and_check_mode_change_nothing(before):
@@ -294,6 +303,7 @@ def test_member_with_a_password_set_by_mysql_shell_rejoins_and_is_reset(scenario
     Session.connect(s1.name, s1.address, 3306, login, within=30).close()
 
 
+@pytest.mark.main_job("InnoDB Cluster")
 def test_recovery_needs_every_member_and_starts_from_the_most_advanced(scenario):
     s1, _s2, s3 = scenario.servers
     scenario.converge(primary="s3")

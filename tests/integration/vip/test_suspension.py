@@ -16,6 +16,12 @@ from .test_write_port import RESET, connect, query
 UNACKNOWLEDGED = """table inet cut {{ chain inbound {{ type filter hook input priority 0;
     ip saddr {{ {} }} drop; }}; }}"""
 
+PAUSE = """executed() { mysql -uroot -S/tmp/mysqld.sock -BNe 'SELECT @@gtid_executed'; }
+p=$(cat /run/mysqld.pid) before=$(executed)
+while [ "$(executed)" = "$before" ]; do :; done
+kill -STOP $p; sleep 1.6; kill -CONT $p"""
+"""It begins right after a heartbeat, because the lease and the suspension count from the last one."""
+
 
 def on_every_path(site):
     db1 = site.databases[0]
@@ -24,7 +30,7 @@ def on_every_path(site):
 
 def test_a_pause_that_is_too_short_for_a_failover_breaks_no_connection(site):
     db1, connections = site.databases[0], on_every_path(site)
-    db1.start("pause", "bash", "-c", "p=$(cat /run/mysqld.pid); kill -STOP $p; sleep 1.6; kill -CONT $p")
+    db1.start("pause", "bash", "-c", PAUSE)
     db1.says("write port 3307 suspended")
     with ThreadPoolExecutor() as pool:
         assert list(pool.map(query, connections)) == ["db1"] * 4
