@@ -2,23 +2,15 @@
 
 from __future__ import annotations
 
-import json
-import shutil
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 
-from drills import plan
-from drills.drivers import BY, choose
+from drills import single
 from drills.errors import DrillError
-from drills.paths import JOURNALS, REPORTS, RESULTS
-from drills.run import Mutant, Run, log_result
-from drills.scenarios import BY_NAME
-from drills.steps import MANAGER
+from drills.run import Mutant
 from harness.access import Endpoint
 from harness.cluster import Cluster
 from harness.haproxy import WRITER, HAProxy
-from harness.manager import Manager
-from harness.progress import log_progress
 
 _TABLE = "inet lab_mutant"
 
@@ -75,27 +67,4 @@ def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
     """Run a drill and return the exit status: 0 if there was no violation and the cluster is healthy again."""
     if not cluster.hosts.lab.where.routed:
         raise DrillError(f"{name} needs a lab with routed zones; run: make drill SCENARIO={name}")
-    RESULTS.mkdir(parents=True, exist_ok=True)
-    driver = choose(MANAGER, cluster, RESULTS, JOURNALS)
-    manager = Manager(cluster, by=BY)
-    manager.ready(cluster.primary().name)
-    scenario, directory = BY_NAME[name], RESULTS / f"{name}-{mutant or 1}"
-    log_progress(f"{name}: {scenario.description}" + (f"; mutant {mutant}: the drill must fail" if mutant else ""))
-    drawn = plan.draw(scenario, seed, driver=MANAGER)
-    found = Run(cluster, driver, drawn, directory, mutant=DRILLS[name].get(mutant)).go()
-
-    REPORTS.mkdir(parents=True, exist_ok=True)
-    (REPORTS / "report.html").unlink(missing_ok=True)
-    for file in directory.glob("report.*"):
-        shutil.copy(file, REPORTS)
-    report = json.loads((directory / "report.json").read_text())
-    for finding in (*report.get("invariants", ()), *report.get("conditions", ())):
-        log_progress(f"{'ok  ' if finding['holds'] else 'FAIL'} {finding['name']}: {finding['evidence']}")
-    log_result(found, again=f"make drill SCENARIO={name} SEED={seed}" + (f" MUTANT={mutant}" if mutant else ""))
-
-    if found["violations"]:
-        cluster.hosts.heal()
-    cluster.repair()
-    manager.ready(cluster.primary().name)
-    log_progress("the cluster is repaired, and the manager is ready for the next failover")
-    return 1 if found["violations"] else 0
+    return single.run(cluster, name, seed, mutant, DRILLS[name].get(mutant))

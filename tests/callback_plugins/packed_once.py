@@ -48,6 +48,8 @@ class CallbackModule(CallbackBase):
     CALLBACK_NAME = "packed_once"
 
     def v2_playbook_on_start(self, playbook: object) -> None:
+        if "PACKED_ONCE" not in os.environ:  # a directory for the packs, which several playbooks share
+            return
         installation = hashlib.sha256(repr((constants.__file__, constants.COLLECTIONS_PATHS)).encode()).hexdigest()
         kept, own = Path(os.environ["PACKED_ONCE"], installation), Path(constants.DEFAULT_LOCAL_TMP, "ansiballz_cache")
         kept.mkdir(exist_ok=True)
