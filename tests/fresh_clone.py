@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run ``make test`` as on a machine that has never run it: make test-fresh."""
+"""Run ``make demo`` and ``make test`` as on a machine that has never run them: make test-fresh."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def run_in_clone(directory: Path) -> int:
         "MAKELEVEL": "0",
     }
     try:
-        status = subprocess.call(["make", "test"], cwd=clone, env=environment)
+        status = subprocess.call(["sh", "-c", "make demo && make test"], cwd=clone, env=environment)
     finally:
         subprocess.run(["make", "lab-down"], cwd=clone, env=environment, stdout=subprocess.DEVNULL, check=True)
     if status:

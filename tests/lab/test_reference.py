@@ -11,7 +11,7 @@ import pytest
 
 from drills.registry import GROUP
 from lab import config
-from tests.release_steps import BOOKWORM, steps
+from tests.release.steps import BOOKWORM, gate, rotation
 
 STABLE, SID = ("bookworm", "mysql-8.4"), ("sid", None)
 
@@ -42,6 +42,6 @@ def test_target_and_existing_lab_select_the_platform(tmp_path, goals, given, exi
 
 
 def test_release_check_runs_the_drills_on_the_reference():
-    elsewhere = [step for step in steps() if "drill" in step.arguments and step.platform != BOOKWORM]
+    elsewhere = [step for step in (*gate(), *rotation()) if "drill" in step.arguments and step.platform != BOOKWORM]
     without_router = [step for step in elsewhere if step.feature != GROUP and "CASE=innodb_cluster" not in step.name]
     assert [step.arguments for step in without_router] == [("drill", "SCENARIO=upgrade")]

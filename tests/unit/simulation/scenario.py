@@ -144,6 +144,8 @@ WITH_STALLS = 4_000_000
 STALLS = ("hang_disk", "hang_disk", "stop_keeper", "replace_primary")
 """Faults after which a live primary is replaced."""
 WITH_FOREIGN_CLIENTS = 5_000_000
+FAMILIES = range(0, WITH_FOREIGN_CLIENTS + 1, 1_000_000)
+"""The first seed of each kind of history."""
 """The first seed of the scenarios that begin with a client that acknowledges. Every fourth has witnesses."""
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps of the release check, derived from the test files, the Molecule scenarios and the registry of drills."""
+"""The steps of the release gate, and those of the rotation: every other long test, Molecule scenario and drill."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from drills.week import run as week
 from lab.ansible_core import NEWEST, OLDEST
 from lab.config import CHECKOUT
 from lab.existing_server import COVERING_SEEDS
+from tests.release import mutants
 
 SID_97, SID_84, SID_80, BOOKWORM = "9.7, Debian sid", "8.4, Debian sid", "8.0, Debian sid", "8.4, Debian 12"
 PLATFORMS = {
@@ -22,9 +23,10 @@ PLATFORMS = {
     SID_80: ("LAB_SUITE=sid", "LAB_MYSQLD=8.0"),
     "8.4, Debian 13": ("LAB_SUITE=trixie", "LAB_MYSQLD=8.4"),
 }
-DEPLOYMENT = "Deployment and playbooks"
+DEPLOYMENT, MATRIX, SIMULATION, MUTANTS = "Deployment and playbooks", "Fault matrix", "Simulation", "Mutants"
+_SUITES = "Unit, integration and system tests"
 _FEATURES = {
-    "simulation /model/": "Simulation",
+    "simulation /model/": SIMULATION,
     "witness": registry.WITNESSES,
     "distance two_cities": registry.SITES,
     "disaster /recovery/": registry.DISASTER,
@@ -48,35 +50,84 @@ _ONLY_97 = ("test_collisions.py",)
 """Tests of a column type that 8.4 lacks."""
 
 
+_STATIC, _DRAWN_HISTORIES = "tests/gates", "tests/unit/simulation/test_drawn_histories.py"
+_STORED_DATA = "tests/integration/released"
+_GATE_DRILLS = (
+    *("rewind", "rewind_refused", "clone_rejoin", "witness_only_has_it"),
+    *("point_in_time", "table_recovery", "runbook", "last_server", "total_loss"),
+)
+"""They share one cluster. Those that replace its servers come last."""
+_GATE_GROUP_DRILLS = ("cluster_primary_crash", "cluster_complete_outage")
+
+
 class Step(NamedTuple):
-    """One run of make. Consecutive steps with the same ``variables`` and ``group`` share their hosts."""
+    """One run of make. Consecutive steps with the same ``variables`` and ``group`` share their hosts.
+
+    :param inputs: if there are any, a pass stands until one of these paths changes.
+    """
 
     feature: str
     arguments: tuple[str, ...]
     group: str = ""
     platform: str = BOOKWORM
     variables: tuple[str, ...] = PLATFORMS[BOOKWORM]
+    inputs: tuple[str, ...] = ()
 
     def on(self, platform: str, *more: str) -> Step:
         return self._replace(platform=platform, variables=(*PLATFORMS[platform], *more))
 
     @property
+    def lab(self) -> tuple[str, ...]:
+        return (self.group, *self.variables)
+
+    @property
+    def words(self) -> list[str]:
+        return [each for each in self.arguments if not each.startswith("PYTEST_ARGS")]
+
+    @property
     def name(self) -> str:
-        return " ".join(each for each in (*self.arguments, *self.variables) if not each.startswith("PYTEST_ARGS"))
+        return " ".join((*self.words, *self.variables))
 
 
 def _feature(path: str) -> str:
     return next((row for words, row in _FEATURES.items() if any(word in path for word in words.split())), DEPLOYMENT)
 
 
-def _gate() -> Iterator[Step]:
-    for platform, variables in PLATFORMS.items():
-        lab = (*variables, "LAB_HAPROXY=yes")
-        yield Step(DEPLOYMENT, ("demo",), "", platform, lab)
-        if platform in (BOOKWORM, SID_97, SID_80):
-            yield Step("Release gate", ("managed", "drills", "GATE=1"), "", platform, lab)
-    encrypted = (*PLATFORMS[BOOKWORM], "LAB_HAPROXY=yes", "LAB_BINLOG_ENCRYPTION=yes")
-    yield Step("Release gate", ("managed", "drills", "GATE=1"), "", BOOKWORM, encrypted)
+def _drill(name: str) -> Step:
+    return Step(registry.DRILLS[name].feature, ("drill", f"SCENARIO={name}"))
+
+
+def _demo_and_matrix(platform: str, *more: str) -> tuple[Step, Step]:
+    demo, matrix = (
+        Step(DEPLOYMENT, ("demo", "LAB_UNTIDY=yes", "COMPILE_CACHE=no")),
+        Step(MATRIX, ("managed", "drills", "GATE=1")),
+    )
+    return demo.on(platform, "LAB_HAPROXY=yes", *more), matrix.on(platform, "LAB_HAPROXY=yes", *more)
+
+
+def gate() -> list[Step]:
+    """Return the steps that every release passes, all with MySQL 8.4. Only sid has Router and the tests' tools."""
+    without_vector = "PYTEST_ARGS=-k 'not VECTOR'"
+    return [
+        Step(_SUITES, ("test", without_vector)).on(SID_84),
+        Step(_SUITES, ("test-extended", without_vector)).on(SID_84),
+        Step("Stored data of all releases", ("test-long", f"TESTS={_STORED_DATA}")).on(SID_84),
+        *(_drill(name)._replace(group=registry.GROUP).on(SID_84) for name in _GATE_GROUP_DRILLS),
+        *_demo_and_matrix(BOOKWORM),
+        *map(_drill, _GATE_DRILLS),
+        _drill("update_collection")._replace(group="previous release"),
+        Step(SIMULATION, ("test-long", f"TESTS={_DRAWN_HISTORIES}")),
+        Step("Static checks", ("test-long", f"TESTS={_STATIC}")),
+    ]
+
+
+def _platforms() -> Iterator[Step]:
+    for platform in PLATFORMS:
+        demo, matrix = _demo_and_matrix(platform)
+        yield demo
+        if platform in (SID_97, SID_80):
+            yield matrix
+    yield _demo_and_matrix(BOOKWORM, "LAB_BINLOG_ENCRYPTION=yes")[1]
 
 
 def _drills() -> Iterator[Step]:
@@ -107,6 +158,8 @@ def _platform(path: str) -> str:
 def _long_tests() -> Iterator[Step]:
     for file in sorted(CHECKOUT.glob("tests/**/test_*.py")):
         path = str(file.relative_to(CHECKOUT))
+        if path.startswith((_STATIC, _STORED_DATA, _DRAWN_HISTORIES, mutants.GENERIC_TEST, *mutants.OWN_TESTS)):
+            continue
         if path == _HISTORIES:
             for first in range(0, 100_000, 10_000):
                 yield Step(
@@ -116,22 +169,30 @@ def _long_tests() -> Iterator[Step]:
             for name in re.findall(r"(?m)^(?:class|def) ([Tt]est\w+)", file.read_text()):
                 yield Step(_feature(name.lower()), ("test-long", f"TESTS={path}::{name}"), path).on(_platform(path))
         elif "pytest.mark.long" in file.read_text() and file.name != _ONLY_DRILLS:
-            arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
-            group = path if file.parent.name == "system" else ""
-            step = Step(_feature(path), arguments, group)
+            step = Step(_feature(path), ("test-long", f"TESTS={path}"), path if file.parent.name == "system" else "")
             yield step.on(_platform(path), *_LABS.get(file.name, ()))
             if file.parent.name == "model":
                 yield step.on(SID_97)
 
 
+def _mutants() -> Iterator[Step]:
+    for path, drills in mutants.OWN_TESTS.items():
+        arguments = ("test-long", f"TESTS={path}", "PYTEST_ARGS=-m 'long and not repeats_drill'")
+        yield Step(MUTANTS, arguments, path, inputs=mutants.inputs(path, drills)).on(_platform(path))
+    for name in mutants.WITHOUT_OWN_TEST:
+        arguments = ("test-long", f"TESTS={mutants.GENERIC_TEST}::test_every_mutant_fails_a_check[{name}]")
+        step = Step(MUTANTS, arguments, name, inputs=mutants.inputs(mutants.GENERIC_TEST, [name]))
+        yield step.on(SID_97) if registry.DRILLS[name].packaged else step
+
+
 def _deployment() -> Iterator[Step]:
-    yield Step("`make test`", ("test",), "test").on(SID_97)
-    yield Step("`make test`", ("test-fresh",), "test-fresh").on(SID_97)
+    for target in ("test-fresh", "test-shuffled"):
+        yield Step(_SUITES, (target,), target).on(SID_97)
     for name in sorted({each.parent.name for each in CHECKOUT.glob("molecule/*/molecule.yml")} - {"default"}):
         step = Step(_feature(name), ("molecule", f"SCENARIO={name}"), "molecule")
         yield step.on(SID_97) if step.feature == registry.GROUP else step
     for seed in COVERING_SEEDS:
-        yield Step("Existing MySQL settings", ("system", "demo")).on(BOOKWORM, f"LAB_SEED={seed}")
+        yield Step("Existing MySQL settings", ("system",)).on(BOOKWORM, f"LAB_SEED={seed}")
 
 
 def _ansible_versions() -> Iterator[Step]:
@@ -143,5 +204,7 @@ def _ansible_versions() -> Iterator[Step]:
         yield Step(feature, ("drill", "SCENARIO=journey"), variables=(core,))
 
 
-def steps() -> list[Step]:
-    return [*_gate(), *_deployment(), *_drills(), *_long_tests(), *_ansible_versions()]
+def rotation() -> list[Step]:
+    in_gate = {step.name for step in gate()}
+    every = (*_platforms(), *_deployment(), *_drills(), *_long_tests(), *_ansible_versions(), *_mutants())
+    return [step for step in every if step.name not in in_gate]
