@@ -28,11 +28,14 @@ ifneq ($(filter bench bench-load,$(MAKECMDGOALS)),)
 export LAB_HAPROXY ?= yes
 endif
 # The demo, the tests and the benchmarks use Debian sid's MySQL. Drills create their lab with 8.4 on Debian 12.
-ifneq ($(filter demo test test-long integration system molecule bench%,$(MAKECMDGOALS)),)
+ifneq ($(filter demo test test-extended test-shuffled test-long integration system molecule bench%,$(MAKECMDGOALS)),)
 export LAB_PLATFORM ?= distribution
 else ifneq ($(filter drill drills drills-ansible soak,$(MAKECMDGOALS)),)
 export LAB_PLATFORM ?= reference
 endif
+# Both replace the lab. The demo deploys on empty hosts; the tests find a server with data and unusual settings.
+demo: export LAB_UNTIDY ?= no
+test test-extended test-shuffled system: export LAB_UNTIDY ?= yes
 HAS_HAPROXY := $(filter-out power production,$(LAB_COMPANION))$(call yes,$(LAB_ROUTED) $(LAB_HAPROXY))
 
 export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
@@ -55,12 +58,13 @@ LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
 # Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
 PARALLEL := -n auto --maxprocesses 8 --dist loadgroup --no-loadscope-reorder
+RELEASE := $(VENV)/python -m tests.release
 PLAYBOOK := $(ANSIBLE_BIN)/ansible-playbook
 
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, ANSIBLE_CORE, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_PLATFORM, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, LOAD, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, COMPILE_CACHE, ANSIBLE_CORE, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ACKNOWLEDGEMENT, LAB_BINLOG_ENCRYPTION, LAB_ZONES, LAB_LAYOUT, LAB_DISTANCE, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_PLATFORM, LAB_MYSQLD, LAB_NEXT_MYSQLD, LAB_SUITE, LAB_CONTROL_SUITE, LAB_MYDUMPER (lab/README.md)"
 
 .PHONY: venv
 venv: ## create the virtual environment with the pinned requirements
@@ -75,6 +79,10 @@ engine: venv ## ensure that a Docker engine is running (installs and starts one 
 .PHONY: lab-up
 lab-up: venv ## start the lab: 3 database hosts, 1 control host, 1 application host
 	@$(LAB) up
+
+.PHONY: lab-new
+lab-new: venv ## replace the lab, in whatever state it is, by new hosts
+	@$(LAB) new
 
 .PHONY: lab-down
 lab-down: venv ## remove hosts, network and data, including the routed drills' labs; stop the engine if a lab started it
@@ -94,7 +102,7 @@ lab-logs: venv ## print the journals of mysqld and the collection's services on 
 
 .PHONY: demo
 demo: venv ## deploy a cluster with a manager, crash the primary under load, fail over automatically, print the verdict
-	@$(VENV)/python -m drills.demo
+	@$(if $(call yes,$(or $(COMPILE_CACHE),yes)),ANSIBLE_CALLBACK_PLUGINS=tests/callback_plugins) $(VENV)/python -m drills.demo
 
 .PHONY: drill
 drill: venv ## run one drill on the lab that it needs: SCENARIO=primary_crash, CASE=, MUTANT=
@@ -135,7 +143,8 @@ format: venv ## format the Python code and apply the linter's safe fixes
 	$(VENV)/ruff format .
 
 .PHONY: archive
-archive: venv ## build the archive for Galaxy in build/archive; its address is REPOSITORY=URL, or the Git remote
+archive: venv ## build the archive for Galaxy in build/archive, from a commit that has passed the release gate: REPOSITORY=URL
+	$(RELEASE) verify
 	$(VENV)/python -m tests.gates.galaxy_archive
 
 .PHONY: docs
@@ -164,7 +173,7 @@ integration: prerequisites lab-up ## run the integration tests on the lab's serv
 	$(PYTEST) tests/integration $(PYTEST_ARGS)
 
 .PHONY: system
-system: lab-up ## run the system tests: deploy, redeploy, drill and switch over on the lab's hosts
+system: lab-new ## run the system tests: deploy, redeploy, drill and switch over on the lab's hosts
 	$(PYTEST) -m "not long" tests/system $(PYTEST_ARGS)
 
 .PHONY: molecule
@@ -194,21 +203,38 @@ bench-manager: managed ## measure the manager's write outage, alternating with G
 bench-load: managed ## check that full load on all cores causes no false failover: MINUTES=10
 	$(VENV)/python -m benchmarks.false_failover $(if $(MINUTES),--minutes $(MINUTES))
 
+SUITES := tests/gates tests/unit tests/lab tests/integration tests/system
+
 .PHONY: test
-test: prerequisites lab-up ## run everything except the long suites (test-long, drills, molecule, bench); ends with pytest's summary
-	$(PYTEST) $(PARALLEL) -m "not long" tests/gates tests/unit tests/lab tests/integration tests/system $(PYTEST_ARGS)
+test: prerequisites lab-new ## run the linters, the unit tests, and each main job on real servers; replaces the lab
+	$(PYTEST) $(PARALLEL) -m "not long and not extended" $(SUITES) $(PYTEST_ARGS)
+
+.PHONY: test-extended
+test-extended: prerequisites lab-new ## run the other tests on real servers that CI runs; replaces the lab
+	$(PYTEST) $(PARALLEL) -m "extended and not long" $(SUITES) $(PYTEST_ARGS)
+
+.PHONY: test-shuffled
+test-shuffled: prerequisites lab-new ## run both in a random order, beside a process that keeps one core busy: SEED=
+	timeout 7200 sha256sum /dev/zero & trap "kill $$!" EXIT; \
+	  $(PYTEST) $(PARALLEL) -m "not long" --random-order --random-order-seed $(or $(SEED),$$RANDOM) $(SUITES) $(PYTEST_ARGS)
 
 .PHONY: test-fresh
-test-fresh: venv ## remove the packages that the tests installed, and run make test in a new clone; LIST=1 only names them
+test-fresh: venv ## remove the packages that the tests installed, and run make demo and make test in a new clone; LIST=1 only names them
 	$(VENV)/python -m tests.fresh_clone $(if $(LIST),--list)
 
 .PHONY: test-long
 # A deployed cluster takes a fifth of a core even when idle, so only the tests that use it get one.
-WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% $(foreach name,topologies bare_hosts package_holds newcomer routed distance_drills,tests/system/test_$(name)%)
+WITHOUT_DEPLOYMENT := tests/integration% tests/lab/test_distance% tests/lab/test_host_faults% tests/lab/test_place_faults% $(foreach name,topologies bare_hosts package_holds newcomer routed distance_drills,tests/system/test_$(name)%)
 LAB_TESTS := $(filter-out tests/unit% tests/gates%,$(or $(TESTS),tests))
 test-long: $(if $(LAB_TESTS),prerequisites) $(if $(filter-out $(WITHOUT_DEPLOYMENT),$(LAB_TESTS)),deployed,$(if $(LAB_TESTS),lab-up,venv)) ## run the tests that take minutes each: ansible-lint, ansible-test sanity, interrupted clones, drills with their mutants
-	$(PYTEST) -m long $(or $(TESTS),tests/gates tests/unit tests/lab tests/integration tests/system) $(PYTEST_ARGS)
+	$(PYTEST) -m long $(or $(TESTS),$(SUITES)) $(PYTEST_ARGS)
+
+RELEASE_OPTIONS = $(if $(ONLY),--only '$(ONLY)') $(call option,SEED,seed) $(call option,MINUTES,minutes) $(if $(LIST),--list)
+
+.PHONY: release-gate
+release-gate: venv ## check one clean commit on MySQL 8.4, in two hours, and write docs/test-coverage.md: ONLY=, LIST=1
+	$(RELEASE) gate $(RELEASE_OPTIONS)
 
 .PHONY: release-check
-release-check: venv ## run every suite and drill that has not passed for this version, and write docs/test-coverage.md: ONLY=, MINUTES=, LIST=1
-	$(VENV)/python -m tests.release_check $(if $(ONLY),--only '$(ONLY)') $(call option,SEED,seed) $(call option,MINUTES,minutes) $(if $(LIST),--list)
+release-check: venv ## run every other suite and drill, the one with the oldest result first: MINUTES=, ONLY=, LIST=1
+	$(RELEASE) rotation $(RELEASE_OPTIONS)

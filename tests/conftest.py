@@ -1,19 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Grouping and ordering of tests for parallel runs.
+"""Which tests are left to ``make test-extended``, and the grouping and ordering of tests for parallel runs.
 
-The lab group is the longest, so it starts first. The gates share one tree. Tests that start their own servers mostly
-wait: they form three groups, and unit tests fill the gaps. Timing-sensitive tests, on the lab hosts or on partitioned
-networks, run last.
+The tests on the lab's hosts are the longest group, so they start first. The gates share one tree. Tests that start
+their own servers mostly wait: they form three groups, and unit tests fill the gaps. Tests on partitioned networks are
+timing-sensitive, and run last.
 """
 
 from __future__ import annotations
 
-import fcntl
 import gc
 import os
-from collections.abc import Generator, Iterator
+from collections.abc import Generator
 from pathlib import Path
-from typing import Optional
 
 import pytest
 
@@ -21,9 +19,8 @@ from lab import config, existing_server
 
 _TESTS = Path(__file__).parent
 _LAB, _GATES, _REPLICAS, _COPIES, _COMPARISONS = "lab", "gates", "replicas", "copies", "comparisons"
-_ANYWHERE, _ADDRESSES, _DRILLS = "", "addresses", "drills"
-_ORDER = (_LAB, _GATES, _REPLICAS, _COMPARISONS, _COPIES, _ANYWHERE, _ADDRESSES, _DRILLS)
-"""A worker is assigned its next group two tests ahead. The last two lab tests are long, so the shortest is fourth."""
+_ANYWHERE, _ADDRESSES = "", "addresses"
+_ORDER = (_LAB, _GATES, _REPLICAS, _COMPARISONS, _COPIES, _ANYWHERE, _ADDRESSES)
 _GROUPS = {
     "gates": _GATES,
     "integration/backup": _COPIES,
@@ -35,12 +32,9 @@ _GROUPS = {
     "integration/modules": _COMPARISONS,
     "integration/vip": _ADDRESSES,
     "integration": _REPLICAS,
-    "playbook_drills": _DRILLS,
-    "system/test_deploy.py": _LAB,
-    "system/test_own_playbook.py": _LAB,
-    "system": _DRILLS,
+    "playbook_drills": _LAB,
+    "system": _LAB,
 }
-_USE_THE_LAB = (_LAB, _DRILLS)
 
 
 def _group(item: pytest.Item) -> str:
@@ -55,6 +49,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         # The tests of a file share one worker, so that its fixtures run once.
         item.add_marker(pytest.mark.xdist_group(_group(item) or str(item.path)))
+        if _group(item) not in (_GATES, _ANYWHERE) and not item.get_closest_marker("main_job"):
+            item.add_marker(pytest.mark.extended)
     items.sort(key=lambda item: _ORDER.index(_group(item)))
 
 
@@ -67,42 +63,24 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-_LAB_LOCK = pytest.StashKey[int]()
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_protocol(item: pytest.Item, nextitem: Optional[pytest.Item]) -> Iterator[None]:
-    """Serialize the groups that use the single lab, so that the drills wait until it is deployed."""
-    stash = item.config.stash
-    if _LAB_LOCK not in stash and _group(item) in _USE_THE_LAB:
-        stash[_LAB_LOCK] = os.open(_TESTS / "conftest.py", os.O_RDONLY)
-        fcntl.flock(stash[_LAB_LOCK], fcntl.LOCK_EX)
-    try:
-        return (yield)
-    finally:
-        if _LAB_LOCK in stash and (nextitem is None or _group(nextitem) != _group(item)):
-            os.close(stash[_LAB_LOCK])
-            del stash[_LAB_LOCK]
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Add to each failure on the lab the command that repeats it on hosts with the same settings."""
     report = yield
-    if report.failed and _group(item) in _USE_THE_LAB:
+    if report.failed and _group(item) == _LAB:
         report.sections.append(("To repeat", repeat_command(item.path, bool(item.get_closest_marker("long")))))
     return report
 
 
 def repeat_command(path: Path, is_long: bool) -> str:
-    """Return the command that runs a file's tests on a new lab. They depend on each other, and on the deployment."""
+    """Return the command that runs a file's tests on a new lab."""
     lab = config.load()
     recorded = lab.state / existing_server.SEED_FILE
     seed = recorded.read_text() if recorded.exists() else lab.seed
-    target = "drills-ansible" if path.parent.name == "playbook_drills" else "test-long" if is_long else "test"
-    selected = f"test_site_deploys or {path.name}" if target == "test" else path.name
+    quick = "system" if path.parent.name == "system" else "test-extended"
+    target = "drills-ansible" if path.parent.name == "playbook_drills" else "test-long" if is_long else quick
     settings = f"LAB_SEED={seed}" if lab.untidy else "LAB_UNTIDY=no"
-    return f"make lab-down && {settings} make {target} PYTEST_ARGS=\"-k '{selected}'\""
+    return f'make lab-down && {settings} make {target} PYTEST_ARGS="-k {path.name}"'
 
 
 def pytest_xdist_auto_num_workers() -> int:

@@ -32,4 +32,4 @@ def test_command_has_the_seed_with_which_the_lab_was_created(tmp_path, monkeypat
     for name, value in {"LAB_STATE_DIR": str(tmp_path), "LAB_SEED": "0", "LAB_UNTIDY": "yes"}.items():
         monkeypatch.setenv(name, value)
     command = repeat_command(Path("tests/system/test_drill.py"), False)
-    assert command.endswith("""LAB_SEED=446142 make test PYTEST_ARGS="-k 'test_site_deploys or test_drill.py'\"""")
+    assert command.endswith("""LAB_SEED=446142 make system PYTEST_ARGS="-k test_drill.py\"""")

@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import yaml
 
 from lab import ansible_core
@@ -30,6 +31,7 @@ def imports() -> str:
     return "\n".join(moved + [f"from {UTILS}.{module} import {', '.join(names)}" for module, names in NAMES.items()])
 
 
+@pytest.mark.extended
 def test_module_can_import_every_old_name(tmp_path: Path) -> None:
     (tmp_path / "old_names.py").write_text(
         f"from ansible.module_utils.basic import AnsibleModule\n{imports()}\n"

@@ -105,6 +105,7 @@ def test_torn_tail_of_a_killed_server() -> None:
     assert transactions[1].announced_length == 32000547
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", NAMES)
 def test_truncation_at_any_byte(name: str) -> None:
     data = content(name)
@@ -130,6 +131,7 @@ def test_truncation_at_any_byte(name: str) -> None:
         opened(data[:cut]).prelude()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", [name for name in NAMES if name != "nochecksum"])
 def test_any_flipped_bit_is_detected(name: str) -> None:
     data = content(name)

@@ -243,6 +243,7 @@ def test_keys_match_the_full_decoder(event: tuple[bytes, int, bytes, bytes, int]
         assert tuple(plain(key[column.name], column) for column in plan.columns) in found
 
 
+@pytest.mark.extended
 @settings(max_examples=600)
 @given(row_events(), st.data())
 def test_corrupt_bytes_raise_only_clean_errors(

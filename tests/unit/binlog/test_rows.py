@@ -445,6 +445,7 @@ EVERYTHING_MAP = smith.table_map(
 EVERYTHING_ROWS = smith.rows(len(EVERYTHING), smith.image(EVERYTHING, VALUES) * 2)
 
 
+@pytest.mark.extended
 @settings(max_examples=2000, deadline=None)
 @given(st.data())
 def test_corrupt_bytes_raise_only_clean_errors(data: st.DataObject) -> None:

@@ -494,6 +494,7 @@ def test_unmutated_code_passes_the_mutant_scenarios() -> None:
         assert verdicts(make) <= {findings.PASS, findings.UNSTABLE}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("target", "name", "value", "make"),
     [

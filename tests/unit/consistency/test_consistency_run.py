@@ -336,6 +336,7 @@ def with_fault(make: Callable[[], World], number: int, fault: str, **asked: Any)
         return cluster, None
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize(
     "modes",
@@ -350,6 +351,7 @@ def test_differences_never_pass_under_any_fault(fault: str, modes: tuple[str, ..
             assert "pass" not in {each["verdict"] for each in report["tables"]}, number
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("mode", ["whole", "snapshot"])
 def test_fault_on_one_replica_does_not_affect_the_other(fault: str, mode: str) -> None:
@@ -387,6 +389,7 @@ def test_snapshot_restores_appliers_and_locks_under_any_fault(fault: str) -> Non
             assert node.down or (node.applier, node.until) == ("ON", None), (number, sql, name)
 
 
+@pytest.mark.extended
 def test_no_secret_is_in_a_report_or_in_an_error() -> None:
     for fault in FAULTS:
         for number in range(1, len(statements(different, modes=("whole", "snapshot"))) + 1, 5):
@@ -421,6 +424,7 @@ def mixed() -> World:
     return cluster
 
 
+@pytest.mark.extended
 def test_run_killed_at_any_statement_resumes_with_same_result(tmp_path: Path) -> None:
     expected = lasting(mixed().run(reveal=True))
     total = len(statements(mixed, reveal=True))

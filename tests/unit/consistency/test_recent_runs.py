@@ -145,6 +145,7 @@ def test_difference_is_reported_until_fixed(way: Callable[..., dict[str, Any]], 
     assert way(cluster, log, tmp_path)["verdict"] == "pass"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", ["error", "lost", "dies"])
 @pytest.mark.parametrize(("way", "step"), [(go, 1), (in_parts, 4), pytest.param(in_parts, 1, marks=pytest.mark.long)])
 def test_next_run_finds_difference_after_any_fault(

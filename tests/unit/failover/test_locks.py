@@ -59,6 +59,7 @@ def test_interrupted_run_is_not_resumed_while_the_lock_is_held(tmp_path: Path, s
     assert locked > 10
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("loses", [None, ("db2",), ("db3",)], ids=["all", "db2", "db3"])
 @pytest.mark.parametrize("situation", SITUATIONS)
 def test_run_stops_after_losing_its_lock_and_the_next_converges(

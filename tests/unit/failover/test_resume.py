@@ -50,6 +50,7 @@ def test_commits_after_an_interrupted_run_allowed_writes_stay_counted(tmp_path: 
     assert term is not None and (term.primary_uuid, term.no_tx_base) == (cluster.servers["db2"].uuid, 0)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("situation", ["crash, n=2 k=1", "switchover, n=2 k=1"])
 def test_a_run_killed_twice_converges(tmp_path: Path, situation: str) -> None:
     make, request, adversary = SITUATIONS[situation]

@@ -96,6 +96,7 @@ def test_it_stays_open_without_a_gap_also_while_only_the_replicas_confirm_the_le
     assert firewall.resets == 1
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(40))
 def test_port_and_health_check_never_outlast_the_lease_whatever_freezes(seed):
     chance = random.Random(seed)

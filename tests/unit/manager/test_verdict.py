@@ -660,6 +660,7 @@ def violations(seed: int, steps: int = 120) -> str:
     return ""
 
 
+@pytest.mark.extended
 @given(st.integers(0, 2**32))
 @example(4294967295)  # fails if the stale responses of a late poll are also returned by later polls
 def test_no_event_sequence_leads_to_false_verdict(seed: int) -> None:

@@ -251,6 +251,7 @@ def test_convergence_keeps_the_guarantee_at_every_effect(start: Any) -> None:
     assert run(world, desired) == (decision, [])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
 @settings(max_examples=25)
 @given(data=st.data())
@@ -262,6 +263,7 @@ def test_convergence_killed_anywhere_has_the_same_result(start: Any, data: Any) 
     assert_converged(world, numbers, k)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
 def test_convergence_killed_after_each_effect_converges(start: Any) -> None:
     kill = effects = 1

@@ -89,6 +89,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("change", CHANGES)
 def test_a_change_of_role_converges_wherever_it_is_interrupted(change: str) -> None:
     count, k, before, after = CHANGES[change]

@@ -83,6 +83,7 @@ def test_hosts_lookup_uses_group_names_from_inventory(tmp_path: Path) -> None:
     assert (second["name"], second["replication_port"], second["acknowledges"]) == ("db2", 3306, True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("inventory", "arguments", "message"),
     [

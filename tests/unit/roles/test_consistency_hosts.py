@@ -129,6 +129,7 @@ def files_of_run(run: str, cluster: str) -> set[str]:
 INSTALLED = {"ca_client", "preflight", "library", "service"}
 
 
+@pytest.mark.extended
 def test_first_host_runs_checks_and_others_are_cleaned(hosts: Hosts) -> None:
     hosts.install_run("manager1", "whole", "ledger")
     hosts.install_run("manager1", "old", "ledger")

@@ -40,6 +40,7 @@ def test_primary_restarts_last_although_it_is_first_in_the_inventory(tmp_path):
     assert re.findall(r"\b(?:restart|resume) db\d", done.stdout) == expected
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "variable", ["__server_settings_check=check", "__server_start_state=started"], ids=["in the check", "in systemctl"]
 )

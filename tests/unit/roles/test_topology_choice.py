@@ -45,6 +45,7 @@ def check_run(tmp_path, playbook, inventory):
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("topology", "playbook"), [(each, book) for each, books in REFUSED.items() for book in books])
 def test_playbook_of_the_other_topology_refuses_in_its_first_play(tmp_path, topology, playbook):
     done = check_run(tmp_path, playbook, INVENTORY.format("yes" if topology == GROUP else "no"))

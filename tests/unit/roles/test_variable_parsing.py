@@ -479,6 +479,7 @@ def collection_values() -> dict[str, Any]:
     return {name: value for name, value in SAMPLES.items() if name not in ("mysql_ha_members", "mysql_ha_hosts")}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("place", [*ROLES, PLAYBOOKS])
 def test_collection_variables_render_the_same_in_every_notation(place: str, tmp_path: Any) -> None:
     given = collection_values()
@@ -486,6 +487,7 @@ def test_collection_variables_render_the_same_in_every_notation(place: str, tmp_
     assert differences(place, given, text, from_ini(given, tmp_path)) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("role", ROLES)
 def test_role_variables_render_the_same_in_every_notation(role: str, tmp_path: Any) -> None:
     given = given_to(role)

@@ -46,6 +46,7 @@ def delays(operation, kind, changes, acknowledgement=""):
         yield outage(found, kind) - alone, found
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("changes", [range(1, 22, 4), pytest.param(range(1, 50), marks=pytest.mark.long)], ids=len)
 @pytest.mark.parametrize("acknowledgement", ["", pytest.param("witness", marks=pytest.mark.long)])
 @pytest.mark.parametrize("kind", ["crash", "hang"])

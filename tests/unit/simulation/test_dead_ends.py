@@ -11,6 +11,7 @@ from .scenario import WITH_DEAD_ENDS, Fault, written
 from .search import search
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("count", [20, pytest.param(1000, marks=pytest.mark.long)])
 def test_cluster_becomes_whole(count):
     found = search(range(WITH_DEAD_ENDS, WITH_DEAD_ENDS + count))

@@ -30,6 +30,7 @@ def outcome(*faults):
     return ended.code, ended.promotions, ended.actions
 
 
+@pytest.mark.extended
 def test_generated_histories():
     seeds = range(WITH_DISK_FAULTS + 15, WITH_DISK_FAULTS + 30)
     assert set(DISK_FAULTS) <= {fault.kind for seed in seeds for fault in generate(seed).faults} & set(vars(Faults))

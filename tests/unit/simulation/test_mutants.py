@@ -15,6 +15,7 @@ SEARCHED = 2000
 """If a change to the product or the generator moves a mutant, this many further seeds are tried."""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", MUTANTS)
 def test_generated_history_finds_the_mutant(name: str) -> None:
     mutant = MUTANTS[name]

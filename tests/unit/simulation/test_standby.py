@@ -136,6 +136,7 @@ def test_the_cities_exchange_roles_and_each_fails_over_by_itself(layout):
         assert (stage.record.proof, stage.record.term) == ("proven", 5)
 
 
+@pytest.mark.extended
 @EVERY_CHANGE
 @pytest.mark.parametrize("then", ["nothing", "crash", "partition"])
 def test_a_move_is_killed_and_repeated(stride, then):
@@ -179,6 +180,7 @@ def test_a_standby_that_is_ahead_after_a_failover_repairs_itself_and_keeps_one_c
         assert {each.who.split()[-1] for each in stage.world.events if "the clone waits" in each.text} == {"db6"}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("how", ["isolate", "power_off"])
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_the_lost_city_returns_and_reports_what_was_lost(layout, how):

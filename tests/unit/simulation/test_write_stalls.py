@@ -117,6 +117,7 @@ def test_no_two_refusals_point_at_each_other():
     assert lengths == {1, 2, 3}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("count", [20, pytest.param(2000, marks=pytest.mark.long)])
 def test_guarantees_hold_with_other_faults(count):
     found = search(range(WITH_STALLS, WITH_STALLS + count))
