@@ -431,7 +431,9 @@ def test_announcement_lost_keeps_other_traffic_and_heals(lab: faults.Lab) -> Non
 def test_leftover_hosts_of_a_deleted_checkout_are_recreated(lab: faults.Lab, tmp_path: Path) -> None:
     """In CI a new clone at the same path finds the old hosts, which do not accept its new SSH key."""
     small = {"LAB_DB_HOSTS": "1", "LAB_DISK": "volume", "LAB_UNTIDY": "no"}
-    conf = config.load({"LAB_NAME": f"{lab.config.name}-left", **small}, tmp_path)
+    # The same labels in every run, so that it also finds the hosts of a run that was killed.
+    own = {"LAB_NAME": f"{lab.config.name}-left", "LAB_CHECKOUT": str(config.CHECKOUT)}
+    conf = config.load({**own, **small}, tmp_path)
 
     def up() -> set[str]:
         hosts.up(lab.client, conf, lambda _where, _names: None)
