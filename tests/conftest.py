@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from lab import config, existing_server
+from lab import config, engine, existing_server, startup
 
 _TESTS = Path(__file__).parent
 _LAB, _GATES, _REPLICAS, _COPIES, _COMPARISONS = "lab", "gates", "replicas", "copies", "comparisons"
@@ -61,6 +61,18 @@ def pytest_configure() -> None:
 def pytest_collection_finish() -> None:
     """Exclude the thousands of long-lived test items from garbage collection."""
     gc.freeze()
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """In a parallel run, remove the lab after its last test: an idle cluster takes a third of a core from the others.
+
+    After a failure it stays, for inspection.
+    """
+    if _group(item) != _LAB or not hasattr(item.config, "workerinput") or item.session.testsfailed:
+        return
+    if item is next(each for each in reversed(item.session.items) if _group(each) == _LAB):
+        startup.remove(engine.require(), config.load())
 
 
 @pytest.hookimpl(wrapper=True)

@@ -122,7 +122,6 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     s3.sql("RESET REPLICA ALL")
 
 
-@pytest.mark.main_job("backup")
 def test_restore_verification_compares_backup_with_live_primary(pitr_cluster: Cluster) -> None:
     """A change that bypassed the binlog is detected."""
     cluster = pitr_cluster

@@ -51,7 +51,6 @@ def test_a_planned_switchover_and_back(lossless: Any) -> None:
     assert [writable(s) for s in (s1, s2, s3)] == [True, False, False]
 
 
-@pytest.mark.main_job("failover")
 def test_failover_after_a_crash_is_proven_and_enables_events(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
