@@ -9,6 +9,7 @@ import rattler
 
 from lab.config import CHECKOUT, SERIES_DIRECTORIES
 from lab.errors import LabError
+from lab.process import run
 from lab.progress import log_progress
 
 
@@ -22,6 +23,8 @@ def ensure(name: str, *packages: str) -> Path:
             asyncio.run(_install(prefix, packages))
         except Exception as error:  # the library's errors have no other common base
             raise LabError(f"cannot install {name} from conda-forge: {error}; check the network") from error
+        # The hosts run these programs as other users, whatever the umask is here.
+        run(["chmod", "-R", "go+rX", str(prefix)], timeout=120, hint=f"remove {prefix}, and try again")
         complete.touch()
     return prefix
 

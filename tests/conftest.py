@@ -55,6 +55,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_configure() -> None:
+    os.umask(0o022)  # servers in containers read the tests' files as another user
     gc.set_threshold(50_000, 20, 20)
 
 

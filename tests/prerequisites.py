@@ -7,6 +7,7 @@ Tests get their programs from these functions, so a single test also works witho
 from __future__ import annotations
 
 import shutil
+import stat
 import subprocess
 import sys
 from pathlib import Path
@@ -53,6 +54,8 @@ def pymysql(release: str) -> Path:
 
 
 def main() -> None:
+    if not (CHECKOUT / "plugins").stat().st_mode & stat.S_IROTH:
+        log_progress("make test-extended reads this checkout as other users, and needs: chmod -R go+rX .")
     try:
         _install_missing(*PACKAGED)
         s3_server()
