@@ -1,7 +1,7 @@
 ---
 minor_changes:
   - >-
-    ``make demo`` takes under two minutes, ends with a healthy cluster, and says what to try next. ``make test`` takes under ten
+    ``make demo`` takes about two minutes, ends with a healthy cluster, and says what to try next. ``make test`` takes under ten
     minutes; ``make test-extended`` runs the tests that have left it.
   - >-
     ``make release-gate`` checks one commit on MySQL 8.4, and ``make archive`` needs a commit that has passed it.
