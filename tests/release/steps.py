@@ -116,8 +116,8 @@ def gate() -> list[Step]:
         *_demo_and_matrix(BOOKWORM),
         *map(_drill, _GATE_DRILLS),
         _drill("update_collection")._replace(group="previous release"),
-        Step(SIMULATION, ("test-long", f"TESTS={_DRAWN_HISTORIES}")),
-        Step("Static checks", ("test-long", f"TESTS={_STATIC}")),
+        Step(SIMULATION, ("test-long", f"TESTS={_DRAWN_HISTORIES}"), "no lab"),
+        Step("Static checks", ("test-long", f"TESTS={_STATIC}"), "no lab"),
     ]
 
 
