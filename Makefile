@@ -232,7 +232,7 @@ test-long: $(if $(LAB_TESTS),prerequisites) $(if $(filter-out $(WITHOUT_DEPLOYME
 RELEASE_OPTIONS = $(if $(ONLY),--only '$(ONLY)') $(call option,SEED,seed) $(call option,MINUTES,minutes) $(if $(LIST),--list)
 
 .PHONY: release-gate
-release-gate: venv ## check one clean commit on MySQL 8.4, in two hours, and write docs/test-coverage.md: ONLY=, LIST=1
+release-gate: venv ## check one clean commit on MySQL 8.4, and write docs/test-coverage.md: ONLY=, LIST=1
 	$(RELEASE) gate $(RELEASE_OPTIONS)
 
 .PHONY: release-check
