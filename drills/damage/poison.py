@@ -139,3 +139,22 @@ def skipped(stage: Stage) -> None:
     stage.expect("no_reads", old, lambda: not stage.topology.serves_reads(old))
     stage.playbooks.run("rebuild", mysql_ha_rebuild=old)
     stage.expect("healed", f"{old} serves reads again", lambda: stage.topology.serves_reads(old), NOTICED_WITHIN)
+
+
+def two_skipped(stage: Stage) -> None:
+    """Two workers fail at once, and the primary is lost. Each refusal names the transaction that is to be skipped."""
+    old = stage.primary
+    for name in stage.replicas():
+        stage.unlogged(name, f"INSERT INTO {SCHEMA}.t1 VALUES (-1, 'unlogged'), (-2, 'unlogged')")
+        stage.hosts.sql(name, "STOP REPLICA SQL_THREAD")
+    stage.hosts.sql(old, "; ".join(f"INSERT INTO {SCHEMA}.t1 VALUES ({key}, 'poison')" for key in (-1, -2, -3)))
+    stage.hosts.kill(old)
+    variables: dict[str, str] = {}
+    for _each in range(2):
+        variables = _advised(stage.playbooks.attempt("failover", **{**variables, **_CONSENT}).output, "failover")
+    stage.playbooks.run("failover", **{**variables, **_CONSENT})
+    new = stage.await_successor(old)
+    stage.expect("kept", "the later row", lambda: stage.hosts.sql(new, f"SELECT s FROM {SCHEMA}.t1 WHERE id = -3"))
+    stage.hosts.revive()
+    stage.expect("reported", old, lambda: "its rows differ" in " ".join(stage.status_text().split()), HEALED_WITHIN)
+    stage.playbooks.run("rebuild", mysql_ha_rebuild=old)

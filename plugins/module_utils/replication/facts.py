@@ -10,7 +10,7 @@ from ..clone.facts import is_recipient, read_progress
 from ..clone.plan import emptied_by_failed_clone
 from ..mysql_errors import ER
 from ..server import schema, witness
-from ..server.applier_errors import HAS_OWN_ERROR
+from ..server.applier_errors import FIRST_FAILED_WORKER
 from ..server.deadline import Deadline, StallTimeout
 from ..server.read import read_log
 from ..server.schema import IS_OUTDATED, SCHEMA, TABLES
@@ -37,9 +37,6 @@ _ACCOUNTS = """SELECT User AS user, MIN(account_locked) AS locked FROM mysql.use
 # The accounts of the connected replicas, from their binlog dump threads.
 DUMP_THREADS = """SELECT PROCESSLIST_ID AS id, PROCESSLIST_USER AS user FROM performance_schema.threads
     WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%%' AND LEFT(PROCESSLIST_USER, CHAR_LENGTH(%s)) = %s"""
-
-_WORKER = f"""SELECT LAST_ERROR_MESSAGE AS message FROM performance_schema.replication_applier_status_by_worker
-    WHERE CHANNEL_NAME = '' AND {HAS_OWN_ERROR} ORDER BY LAST_ERROR_TIMESTAMP DESC LIMIT 1"""
 
 
 # Keepers and managers are the services whose accounts may write the heartbeat, unless a manager uses another account.
@@ -99,7 +96,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         another_password=bool(
             password and session.query(_ANOTHER_PASSWORD, (password,), within=deadline.left, secret=True)[0]["n"]
         ),
-        applier_error=str(session.one(_WORKER, within=deadline.left).get("message") or ""),
+        applier_error=str(session.one(FIRST_FAILED_WORKER, within=deadline.left).get("message") or ""),
     )
 
 

@@ -25,7 +25,7 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..server import applier as applying
 from ..server import witness
-from ..server.applier_errors import HAS_OWN_ERROR, advise_on_applier
+from ..server.applier_errors import FIRST_FAILED_WORKER, advise_on_applier
 from ..server.applier_progress import StallTimer
 from ..server.deadline import Deadline
 from ..server.dialect import RETRY_FOREVER, SUPER_READ_ONLY
@@ -86,9 +86,7 @@ _THREADS = f"""SELECT @@GLOBAL.server_uuid AS server_uuid, c.HOST AS host, c.AUT
     JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
     JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
     LEFT JOIN performance_schema.replication_applier_status_by_coordinator k USING (CHANNEL_NAME)
-    LEFT JOIN (SELECT CHANNEL_NAME, MAX(LAST_ERROR_NUMBER) AS number, MAX(LAST_ERROR_MESSAGE) AS message
-        FROM performance_schema.replication_applier_status_by_worker WHERE {HAS_OWN_ERROR}
-        GROUP BY CHANNEL_NAME) w USING (CHANNEL_NAME)
+    LEFT JOIN ({FIRST_FAILED_WORKER}) w ON TRUE
     WHERE CHANNEL_NAME = ''"""
 
 

@@ -12,6 +12,10 @@ RELAY_LOG_UNREADABLE = ER.REPLICA_RELAY_LOG_READ_FAILURE
 NO_SECONDARY_ERROR = f"LAST_ERROR_NUMBER <> {ER.REPLICA_WORKER_STOPPED_PREVIOUS_THD_ERROR}"
 """An SQL condition. When one worker fails, those that were to commit after it may report their own GTIDs as failed."""
 HAS_OWN_ERROR = f"LAST_ERROR_NUMBER <> 0 AND {NO_SECONDARY_ERROR}"
+FIRST_FAILED_WORKER = f"""SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message
+    FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' AND {HAS_OWN_ERROR}
+    ORDER BY APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP LIMIT 1"""
+"""Several workers may fail at once, and MySQL names the last. The applier resumes at the first transaction."""
 _TRANSACTION = re.compile(r"failed executing transaction '([^']+)'")
 _ROW_EVENT = re.compile(r"Could not execute \w+ event on table (.+?);.*?Error_code: (\d+)", re.DOTALL)
 
