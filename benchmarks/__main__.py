@@ -137,7 +137,7 @@ BENCHMARKS: Mapping[str, Entry] = {
     consistency.NAME: Entry(consistency.run, "consistency check versus plain checksums and pt-table-checksum", 5),
     rewind.NAME: Entry(rewind.run, "time from the old primary's start to a verified rewind, at three data sizes", 2),
     binlog_keys.NAME: Entry(binlog_keys.run, "reading changed keys from a binlog: rows per second for four shapes", 5),
-    page_check.NAME: Entry(page_check.run, "the scan of a tablespace versus innochecksum", 5),
+    page_check.NAME: Entry(page_check.run, "the page scan versus innochecksum, and its cost in a backup", 5),
     relay_check.NAME: Entry(relay_check.run, "pre-start check on 1 GB of relay log: time and memory", 3),
     innodb_cluster.NAME: Entry(
         innodb_cluster.run, "outage through Router, its latency, commit rate versus semi-sync", 3

@@ -7,11 +7,13 @@ grows with the size.
 
 from __future__ import annotations
 
+import functools
 import json
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
@@ -35,7 +37,38 @@ _USER = "lossless_drill_backup"
 _REMOTE = "/var/tmp"
 
 
+Backup = Callable[[str, str], dict[str, float]]
+"""Takes one backup by a method, in a variant of ``full_copy.py``, and returns its figures."""
+
+
+class Pairs(NamedTuple):
+    """``ratios``: the other variant's time divided by ours."""
+
+    ours: list[dict[str, float]]
+    ratios: tuple[float, ...]
+    seconds: dict[str, Series]
+    conditions: list[Condition]
+    size: str
+
+
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
+    back_up, megabytes = prepare(cluster), QUICK_MEGABYTES if quick else MEGABYTES
+    with ballast.dropped_afterwards(cluster):
+        ballast.fill(cluster, megabytes // 10)
+        tenth = {method: back_up(method, "ours") for method in METHODS}
+        ballast.fill(cluster, megabytes)
+        for method, small in tenth.items():
+            started_at, found = time.time(), compare(back_up, method, "bare", runs)
+            parts = found.seconds | {
+                f"{what}_over_a_tenth": Series("1", tuple(each[what] / small[what] for each in found.ours))
+                for what in ("seconds", "memory")
+            }
+            speed, version = Series("1", found.ratios, HIGHER), cluster.primary().version
+            yield Result(f"{NAME}_{method}", speed, found.conditions, version, TARGET, parts, [found.size], started_at)
+
+
+def prepare(cluster: Cluster) -> Backup:
+    """Deploy the backup host, and give it an account on a replica."""
     cluster.repair()
     directory = WORK / NAME
     shutil.rmtree(directory, ignore_errors=True)
@@ -43,39 +76,25 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     primary = cluster.primary()
     source = [each for each in cluster.access.members if each.name != primary.name][-1]
     deploy(cluster.hosts)
-    password = access.account(primary.name, _USER, "backup", directory)
-    megabytes = QUICK_MEGABYTES if quick else MEGABYTES
-    with ballast.dropped_afterwards(cluster):
-        ballast.fill(cluster, megabytes // 10)
-        tenth = {method: _once(cluster, method, "ours", source, password) for method in METHODS}
-        ballast.fill(cluster, megabytes)
-        for method, small in tenth.items():
-            yield _measure(cluster, method, source, password, runs, small)
+    return functools.partial(_once, cluster, source, access.account(primary.name, _USER, "backup", directory))
 
 
-def _measure(
-    cluster: Cluster, method: str, source: Member, password: str, runs: int, tenth: dict[str, float]
-) -> Result:
-    found: dict[str, list[dict[str, float]]] = {"bare": [], "ours": []}
+def compare(back_up: Backup, method: str, other: str, runs: int) -> Pairs:
+    """Take our backup and another variant in turns."""
+    found: dict[str, list[dict[str, float]]] = {other: [], "ours": []}
     conditions: list[Condition] = []
-    started_at = time.time()
     for number, which in alternating(list(found), runs):
         with Watch() as watch:
-            found[which].append(_once(cluster, method, which, source, password))
+            found[which].append(back_up(method, which))
         conditions.append(watch.condition)
         log_progress(f"{NAME} {method} {number + 1}/{runs} {which}: {found[which][-1]['seconds']:.1f} s")
-    ratios = tuple(bare["seconds"] / ours["seconds"] for bare, ours in zip(*found.values(), strict=True))
-    parts = {which: Series("s", tuple(each["seconds"] for each in samples)) for which, samples in found.items()}
-    for what in ("seconds", "memory"):
-        parts[f"{what}_over_a_tenth"] = Series("1", tuple(each[what] / tenth[what] for each in found["ours"]))
-    notes = [f"{found['ours'][-1]['bytes'] / (1 << 20):.0f} MiB per run, from {source.name}"]
-    version = cluster.primary().version
-    return Result(
-        f"{NAME}_{method}", Series("1", ratios, HIGHER), conditions, version, TARGET, parts, notes, started_at
-    )
+    ratios = tuple(theirs["seconds"] / ours["seconds"] for theirs, ours in zip(*found.values(), strict=True))
+    seconds = {which: Series("s", tuple(each["seconds"] for each in samples)) for which, samples in found.items()}
+    size = f"{found['ours'][-1]['bytes'] / (1 << 20):.0f} MiB per run"
+    return Pairs(found["ours"], ratios, seconds, conditions, size)
 
 
-def _once(cluster: Cluster, method: str, which: str, source: Member, password: str) -> dict[str, float]:
+def _once(cluster: Cluster, source: Member, password: str, method: str, which: str) -> dict[str, float]:
     member = {"name": source.name, "host": source.host, "port": source.port}
     member["replication_port"] = source.replication_port
     config = {"method": method, "which": which, "member": member, "user": _USER, "password": password}

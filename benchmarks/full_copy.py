@@ -2,8 +2,9 @@
 
     python3 full_copy.py CONFIG
 
-CONFIG is a private JSON file with method, which (ours, bare), member, user, password, ca and place (the working
-directory). Prints seconds, bytes and this process's memory as JSON. Both variants end when the backup is on disk.
+CONFIG is a private JSON file with method, which, member, user, password, ca and place (the working directory).
+``which`` is ours, unchecked (ours without the page check) or bare. Prints seconds, bytes and this process's memory as
+JSON. Each variant ends when the backup is on disk.
 """
 
 from __future__ import annotations
@@ -17,12 +18,14 @@ import subprocess
 import sys
 import time
 from typing import Any
+from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.mydumper_release import (
     SUPPORTED,
     release_of,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.page_check import PageCheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find, option_file, program_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.scratch_mysqld import RESTART, ScratchMysqld
@@ -88,6 +91,9 @@ def main(config: dict[str, Any]) -> dict[str, float]:
         began = time.monotonic()
         if config["which"] == "ours":
             ours(config["method"], member, login, os.path.join(directory, "repository"))
+        elif config["which"] == "unchecked":
+            with mock.patch.object(PageCheck, "read", lambda *_chunk: None):
+                ours(config["method"], member, login, os.path.join(directory, "repository"))
         else:
             {"clone": clone, "mydumper": mydumper}[config["method"]](member, login, directory)
             subprocess.run(["sync", "--file-system", directory], check=True)

@@ -1,4 +1,6 @@
-"""The scan of a tablespace versus ``innochecksum``, on the same file in the page cache. Needs no lab.
+"""The scan of a tablespace versus ``innochecksum``, on the same file in the page cache, and its cost in a backup.
+
+The scan alone needs no lab:
 
     python -m benchmarks.page_check --file PATH.ibd [--samples 5]
 
@@ -21,9 +23,11 @@ from pathlib import Path
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.innodb.crc32c import crc32c
 
+from benchmarks import backup_full, ballast
 from benchmarks.figures import HIGHER, Series
 from benchmarks.interleave import alternating
 from benchmarks.result import Result, table
+from harness.cluster import Cluster
 from harness.errors import HarnessError
 from harness.machine import Watch
 from lab.config import CHECKOUT
@@ -75,9 +79,16 @@ def _generated(megabytes: int, samples: int) -> Result:
         return measure(Path(directory, "t.ibd"), samples)
 
 
-def run(_cluster: object, runs: int, quick: bool) -> Iterator[Result]:
-    """Run the benchmark for ``benchmarks.__main__``. The lab is not used."""
-    yield _generated(QUICK_MEGABYTES if quick else MEGABYTES, runs)
+def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
+    """Measure the scan, and how much longer the check makes a backup by clone."""
+    megabytes = QUICK_MEGABYTES if quick else MEGABYTES
+    yield _generated(megabytes, runs)
+    back_up, started_at = backup_full.prepare(cluster), time.time()
+    with ballast.dropped_afterwards(cluster):
+        ballast.fill(cluster, megabytes // 2)
+        found = backup_full.compare(back_up, "clone", "unchecked", runs)
+    cost, version = Series("1", tuple(1 / each for each in found.ratios)), cluster.primary().version
+    yield Result(f"{NAME}_backup", cost, found.conditions, version, 1.1, found.seconds, [found.size], started_at)
 
 
 def main() -> int:
