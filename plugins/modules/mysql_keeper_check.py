@@ -60,7 +60,7 @@ attributes:
   platform:
     platforms: linux
 requirements:
-  - root, and iproute2; for a write port also nftables and conntrack
+  - root, and iproute2; for a write port also nftables
 notes:
   - "Grants: none, it does not connect to MySQL."
 seealso:

@@ -83,6 +83,16 @@ def test_expired_certificates_stay_in_the_status():
     assert (found.revision, found.hosts) == (7, last.hosts) and "has expired" in found.risks[0]
 
 
+@pytest.mark.parametrize(("timeout", "warnings"), [(432000, 0), (600, 1), (None, 0)])
+def test_conntrack_entries_must_outlast_the_keepalive_time(tmp_path, timeout, warnings):
+    for directory in ("ipv4", "netfilter"):
+        (tmp_path / directory).mkdir()
+    (tmp_path / "ipv4/tcp_keepalive_time").write_text("7200\n")
+    if timeout:
+        (tmp_path / "netfilter/nf_conntrack_tcp_timeout_established").write_text(f"{timeout}\n")
+    assert len(list(conntrack.timeout_warnings(tmp_path / "netfilter"))) == warnings
+
+
 def test_connection_tracking_table_is_enlarged_and_watched(tmp_path):
     assert conntrack.usage(tmp_path) is None
     for name, value in {"count": 60_000, "max": 65_536, "buckets": 16_384}.items():

@@ -6,10 +6,11 @@ Run as a program, this enlarges it in proportion to the host's memory.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 from pathlib import Path
-from typing import Optional
+from typing import Iterator, Optional
 
 DIRECTORY = Path("/proc/sys/net/netfilter")
 _MEMORY_PER_ENTRY, _MOST = 8192, 1 << 21
@@ -23,6 +24,18 @@ def usage(directory: Path = DIRECTORY) -> Optional[float]:
     except FileNotFoundError:
         return None
     return round(count / limit, 2) if limit else None
+
+
+def timeout_warnings(directory: Path = DIRECTORY) -> Iterator[str]:
+    """Warn if an entry can expire before mysqld's TCP keepalive renews it. mysqld's next reply would reach no client."""
+    with contextlib.suppress(FileNotFoundError):
+        timeout = int((directory / "nf_conntrack_tcp_timeout_established").read_text("ascii"))
+        keepalive = int((directory.parent / "ipv4" / "tcp_keepalive_time").read_text("ascii"))
+        if timeout <= keepalive:
+            yield (
+                f"a statement through the write port hangs if it runs for more than {timeout} s. Raise"
+                f" net.netfilter.nf_conntrack_tcp_timeout_established above net.ipv4.tcp_keepalive_time ({keepalive} s)"
+            )
 
 
 def enlarge(memory: int, directory: Path = DIRECTORY) -> None:

@@ -6,6 +6,7 @@ Reading parses ``ip -j``; pure functions build the commands. Used by the keeper 
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import ipaddress
 import json
@@ -13,6 +14,7 @@ from typing import Any, Optional, Sequence, Union
 
 from ..errors import HaError
 from ..programs import commands
+from . import connections
 
 Address = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
 Network = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
@@ -41,11 +43,6 @@ class Vip:
     @property
     def cidr(self) -> str:
         return f"{self.address}/{self.prefix}"
-
-    @property
-    def socket_filter(self) -> str:
-        """Return the address for ``ss``, which would read the end of a bare IPv6 address as a port."""
-        return f"[{self.address}]" if self.address.version == 6 else str(self.address)
 
     def __str__(self) -> str:
         return str(self.address)
@@ -305,15 +302,15 @@ def absent(vip: Vip) -> bool:
     return was_assigned
 
 
-def end_connections(vip: Vip, *, within: float = 0.3) -> bool:
+def end_connections(vip: Vip) -> None:
     """Reset the TCP connections to the VIP, so that neither side keeps waiting for the other.
 
     Otherwise a client waits through its retransmissions, and the server keeps the session with its transaction and
     locks. For a client that is reset, the outcome of a commit in flight is unknown, as after a server crash.
-
-    :returns: whether ``ss --kill`` succeeded. This is best effort; the VIP is removed in any case.
+    This is best effort; the VIP is removed in any case.
     """
-    return commands.run(["ss", "--kill", "--no-header", "--tcp", "src", vip.socket_filter], timeout=within).rc == 0
+    with contextlib.suppress(OSError):
+        connections.reset(connections.to_address(vip.address.packed))
 
 
 def _remove(interface: str, assigned: Assigned) -> None:

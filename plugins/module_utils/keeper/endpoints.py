@@ -5,8 +5,8 @@ from __future__ import annotations
 
 from typing import Mapping, Optional
 
-from ..drain.activity import Peer, plain_address
-from . import hold_rules, write_port
+from ..drain.activity import Peer
+from . import connections, hold_rules, write_port
 from .address import Vip
 from .port_rules import WritePort
 from .waiting_clients import WaitingClients
@@ -22,10 +22,9 @@ class Endpoints:
     def peers(self) -> set[Peer]:
         """Return the address and port of each connected client."""
         found = write_port.Nftables(self._port).clients() if self._port else []
-        for vip in self._vips:
-            listing = write_port.run(["ss", "-Htn", "state", "established", "src", vip.socket_filter])
-            found += [line.split()[3] for line in listing.splitlines()]
-        return {(plain_address(host), int(port)) for host, port in (each.rsplit(":", 1) for each in found)}
+        with write_port.asking_the_kernel():
+            found += [each for vip in self._vips for each in connections.to_address(vip.address.packed)]
+        return {each.peer for each in found if each.is_established}
 
     def hold(self, seconds: float) -> None:
         """Let no new client connect for at most ``seconds``."""

@@ -2,15 +2,16 @@
 """Build and parse the Ethernet frames that probe for an address and announce it. Pure: bytes in, bytes out.
 
 IPv4: RFC 826 (ARP), RFC 5227 (probe, announcement). IPv6: RFC 4861 (neighbour discovery), RFC 4862 (duplicate address
-detection). The filters are classic BPF, so that the process wakes up only for frames that claim its address.
+detection). The filters are classic BPF, so that the process wakes up only for frames about its address.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import ipaddress
 import struct
-from typing import Optional, Sequence, Union
+from typing import NamedTuple, Optional, Sequence, Union
 
 Address = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
 
@@ -27,11 +28,15 @@ _NEIGHBOUR_SOLICITATION, _NEIGHBOUR_ADVERTISEMENT = 135, 136
 _ICMPV6 = 58
 _OVERRIDE = 0x20000000
 _TARGET_LINK_LAYER_ADDRESS = 2
+_EXPERIMENTAL_OPTION = bytes([253, 3])
+"""The type (RFC 4727) and the length of the option that carries a ``Prober``. Other hosts ignore it."""
+_PROBER = struct.Struct("!Q10s")
+"""It fills the padding of an ARP frame, which is 18 bytes."""
 
 FilterProgram = tuple[tuple[int, int, int, int], ...]
 """Classic BPF: (code, jump if true, jump if false, constant) for each instruction."""
 
-_LOAD_WORD, _LOAD_BYTE, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x30, 0x15, 0x06
+_LOAD_WORD, _LOAD_BYTE, _AND, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x30, 0x54, 0x15, 0x06
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,6 +47,17 @@ class Claimed:
     mac: str
 
 
+class Prober(NamedTuple):
+    """The primary that sends a probe: its term, and a digest of its server_uuid."""
+
+    term: int
+    digest: bytes
+
+    @classmethod
+    def of(cls, term: int, server_uuid: str) -> Prober:
+        return cls(term, hashlib.sha256(server_uuid.encode()).digest()[:10])
+
+
 def mac_text(mac: bytes) -> str:
     return ":".join(f"{byte:02x}" for byte in mac)
 
@@ -50,13 +66,21 @@ def mac_bytes(text: str) -> bytes:
     return bytes(int(part, 16) for part in text.split(":"))
 
 
-def probe(address: Address, mac: bytes) -> bytes:
+def probe(address: Address, mac: bytes, prober: Optional[Prober] = None) -> bytes:
     """Return a probe for the address that does not update any host's neighbour cache."""
+    extra = _PROBER.pack(*prober) if prober else b""
     if isinstance(address, ipaddress.IPv4Address):
-        return _arp(_REQUEST, BROADCAST, mac, bytes(4), ZERO_MAC, address.packed)
-    group = solicited_node(address)
-    message = struct.pack("!I", 0) + address.packed
-    return _icmpv6(_NEIGHBOUR_SOLICITATION, mac, UNSPECIFIED, group, message)
+        return _arp(_REQUEST, BROADCAST, mac, bytes(4), ZERO_MAC, address.packed) + extra
+    option = (_EXPERIMENTAL_OPTION + extra).ljust(24, b"\0") if prober else b""
+    message = struct.pack("!I", 0) + address.packed + option
+    return _icmpv6(_NEIGHBOUR_SOLICITATION, mac, UNSPECIFIED, solicited_node(address), message)
+
+
+def prober_of(frame: bytes) -> Optional[Prober]:
+    """Return the sender that a probe names. The padding of another host's probe gives one that matches no server."""
+    is_arp = int.from_bytes(frame[12:14], "big") == ETHERTYPE_ARP
+    extra = (frame[42:] if is_arp else frame[80:] if frame[78:80] == _EXPERIMENTAL_OPTION else b"")[: _PROBER.size]
+    return Prober(*_PROBER.unpack(extra)) if len(extra) == _PROBER.size else None
 
 
 def announcements(address: Address, mac: bytes) -> tuple[bytes, ...]:
@@ -104,23 +128,25 @@ def claimed(frame: bytes) -> Optional[Claimed]:
 
 
 def claims_filter(address: Address) -> FilterProgram:
-    """Return a BPF program that accepts only frames that claim this address."""
+    """Return a BPF program that accepts only frames that claim this address, and probes for it."""
     if isinstance(address, ipaddress.IPv4Address):
-        tests = [(_LOAD_WORD, 28, int(address))]
+        claims, probes = [(_LOAD_WORD, 28, int(address))], [(_LOAD_WORD, 28, 0), (_LOAD_WORD, 38, int(address))]
     else:
         words = struct.unpack("!4I", address.packed)
-        tests = [(_LOAD_BYTE, 20, _ICMPV6), (_LOAD_BYTE, 54, _NEIGHBOUR_ADVERTISEMENT)]
-        tests += [(_LOAD_WORD, 62 + 4 * place, word) for place, word in enumerate(words)]
-    return all_equal(tests)
+        tests = [(_LOAD_BYTE, 20, _ICMPV6), *((_LOAD_WORD, 62 + 4 * place, word) for place, word in enumerate(words))]
+        claims = [*tests, (_LOAD_BYTE, 54, _NEIGHBOUR_ADVERTISEMENT)]
+        probes = [*tests, (_LOAD_BYTE, 54, _NEIGHBOUR_SOLICITATION), (_LOAD_WORD, 22, 0)]
+    # Without its last instruction, a program continues with the next one instead of rejecting.
+    return all_equal(claims)[:-1] + all_equal(probes)
 
 
-def all_equal(tests: Sequence[tuple[int, int, int]]) -> FilterProgram:
-    """Return a BPF program that accepts a frame if every test, given as (load, offset, value), matches."""
-    program: list[tuple[int, int, int, int]] = []
-    for done, (load, offset, expected) in enumerate(tests):
-        to_reject = 2 * (len(tests) - done - 1) + 1
-        program += [(load, 0, 0, offset), (_JUMP_IF_EQUAL, 0, to_reject, expected)]
-    return (*program, (_RETURN, 0, 0, 0xFFFF), (_RETURN, 0, 0, 0))
+def all_equal(tests: Sequence[tuple[int, ...]]) -> FilterProgram:
+    """Return a BPF program that accepts a frame if every test matches: (load, offset, value) and an optional mask."""
+    program: list[tuple[int, int, int, int]] = [(_RETURN, 0, 0, 0xFFFF), (_RETURN, 0, 0, 0)]
+    for load, offset, expected, *masks in reversed(tests):
+        masking = [(_AND, 0, 0, mask) for mask in masks]
+        program[:0] = [(load, 0, 0, offset), *masking, (_JUMP_IF_EQUAL, 0, len(program) - 1, expected)]
+    return tuple(program)
 
 
 def ethertype(address: Address) -> int:

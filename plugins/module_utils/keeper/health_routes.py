@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 import re
 import urllib.parse
+from http import HTTPStatus
 from typing import Optional
 
 from ..errors import HaError
@@ -38,9 +39,9 @@ def answer(request: Request, status: Status, now: float) -> Reply:
         )
     if path == "/metrics":
         return Reply(200, prometheus.CONTENT_TYPE, _metrics(status, now).encode())
-    query, superseded = _compare_terms(query, status)
-    if superseded or path == "/term":
-        return Reply(409 if superseded else 200, "text/plain", str(status.get("term") or 0).encode())
+    query, objection = _compare_terms(query, status)
+    if objection or path == "/term":
+        return Reply(objection or 200, "text/plain", str(status.get("term") or 0).encode())
     try:
         max_lag = parse_lag(query)
     except HaError as error:
@@ -63,16 +64,19 @@ def answer(request: Request, status: Status, now: float) -> Reply:
     return dataclasses.replace(reply, body=b"") if request.method == "OPTIONS" else reply
 
 
-def _compare_terms(query: str, status: Status) -> tuple[str, bool]:
-    """Return the query without ``terms``, and whether this server has missed a forced promotion.
+def _compare_terms(query: str, status: Status) -> tuple[str, Optional[HTTPStatus]]:
+    """Return the query without ``terms``, and the status code if this server may have missed a forced promotion.
 
-    With that parameter, a proxy passes on the answers of all members to ``/term``. It changes only this response.
+    With that parameter, a proxy passes on the answers of all members to ``/term``. It changes only this response. A
+    proxy that has just started has no answer yet, and must not mark an old primary up meanwhile.
     """
     given = re.search(r"(?:^|&)terms=([0-9,-]*)$", query)
     if given is None:
-        return query, False
-    own, terms = status.get("term"), map(int, re.findall(r"[0-9]{1,19}", given[1]))
-    return query[: given.start()], bool(own and any(was_forced_since(own, each) for each in terms))
+        return query, None
+    rest, own, terms = query[: given.start()], status.get("term"), re.findall(r"[0-9]{1,19}", given[1])
+    if own and not terms:
+        return rest, HTTPStatus.TOO_EARLY
+    return rest, HTTPStatus.CONFLICT if own and any(was_forced_since(own, int(each)) for each in terms) else None
 
 
 def parse_lag(query: str) -> Optional[float]:

@@ -9,13 +9,15 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from typing import Any, Callable, Optional, Protocol, Sequence, Union
+from typing import Any, Callable, Collection, Optional, Protocol, Sequence, Union
 
 from ..errors import HaError
 from ..services.service_log import ERROR, INFO, WARNING
+from ..topology.lineage import was_forced_since
 from . import fence_plan, lease
 from .address import Vip
 from .fencing import FencingState
+from .frames import Prober
 from .heartbeat import LocalState
 from .hook import HookRunner
 from .port_lease import PortLease
@@ -65,7 +67,9 @@ class Kernel(Protocol):
 class Link(Protocol):
     """The network link of one VIP (see ``neighbour.NeighbourSocket``)."""
 
-    def probe(self) -> None: ...
+    def probe(self, prober: Optional[Prober]) -> None: ...
+
+    def probers(self) -> Collection[Prober]: ...
 
     def announce(self) -> None: ...
 
@@ -300,10 +304,11 @@ class Loop:
         try:
             link = self._env.link(watched.vip)
             claims = link.claims()
+            self._learn_forced_term(link.probers())
             if watched.state.probe is not None:
                 while watched.probes_due and watched.probes_due[0] <= now:
                     watched.probes_due.pop(0)
-                    link.probe()
+                    link.probe(self._prober())
                 if not (claims or watched.state.probe.other_mac):
                     self._repeat_probe(watched, link, now)
             if watched.state.held:
@@ -338,6 +343,18 @@ class Loop:
             )
             self._status_changed = True
 
+    def _prober(self) -> Optional[Prober]:
+        seen = self._local_state.read()[0]
+        return Prober.of(seen.term, seen.server_uuid) if seen and seen.term else None
+
+    def _learn_forced_term(self, probers: Collection[Prober]) -> None:
+        """End the lease if a member that was promoted by force probes for the VIP. It may have no other way here."""
+        row = self._quorum.row() if self._quorum and probers else None
+        for each in probers:
+            is_member = row and any(Prober.of(each.term, m.server_uuid) == each for m in row.members)
+            if row and is_member and was_forced_since(row.term, each.term):
+                self._local_state.put_peer_term(row.term, each.term)
+
     def _repeat_probe(self, watched: ManagedVip, link: Link, now: float) -> None:
         """Repeat an unanswered probe. The repetition replaces it once that is unanswered too."""
         if now >= watched.repeated_at + self._timing.probe_wait:
@@ -345,7 +362,7 @@ class Loop:
             watched.repeated_at = math.inf
         if watched.repeats_due and watched.repeats_due[0] <= now < watched.repeated_at:
             watched.repeats_due = [at for at in watched.repeats_due if at > now]
-            link.probe()
+            link.probe(self._prober())
             watched.repeated_at = self._env.clock()
 
     def _act(self, watched: ManagedVip) -> None:
@@ -375,7 +392,7 @@ class Loop:
         try:
             link = self._env.link(watched.vip)
             link.claims()  # discard claims received before the probe
-            link.probe()
+            link.probe(self._prober())
         except HaError as error:
             watched.update(probe=None)
             self._failed(watched, _LINK, error, now)

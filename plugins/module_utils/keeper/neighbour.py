@@ -98,6 +98,8 @@ class NeighbourSocket:
         self.interface = interface
         self.address = address
         self._socket = open_packet_socket(interface, frames.ethertype(address), frames.claims_filter(address))
+        self.probers: set[frames.Prober] = set()
+        """The senders of the probes that the last call of ``claims`` has read."""
 
     @property
     def mac(self) -> str:
@@ -107,12 +109,12 @@ class NeighbourSocket:
     def fileno(self) -> int:
         return self._socket.fileno()
 
-    def probe(self) -> None:
+    def probe(self, prober: Optional[frames.Prober] = None) -> None:
         """Send one probe. Read the answers with ``claims``.
 
         :raises HaError: ``link_failed``.
         """
-        self._send(frames.probe(self.address, frames.mac_bytes(self.mac)))
+        self._send(frames.probe(self.address, frames.mac_bytes(self.mac), prober))
 
     def announce(self) -> None:
         """Announce once that this host has the address.
@@ -128,6 +130,7 @@ class NeighbourSocket:
         :raises HaError: ``link_failed``.
         """
         found: list[str] = []
+        self.probers = set()
         while True:
             try:
                 frame = self._socket.recv(2048)
@@ -138,6 +141,8 @@ class NeighbourSocket:
             claim = frames.claimed(frame)
             if claim and claim.address == self.address and claim.mac not in found:
                 found.append(claim.mac)
+            elif not claim and (prober := frames.prober_of(frame)):
+                self.probers.add(prober)
         return tuple(mac for mac in found if mac not in own_macs()) if found else ()
 
     def ask(self, within: float, *, times: int = 3, stop_at_first: bool = False) -> tuple[str, ...]:

@@ -6,23 +6,20 @@ The functions raise ``OSError``.
 
 from __future__ import annotations
 
-import os
 import select
 import socket
 import struct
 import time
-from typing import Iterator
 
 from .address import Vip
+from .netlink_socket import ACK, DUMP, Netlink, pack_attributes, unpack_attributes
 
-_HEADER, _IFADDRMSG, _ATTRIBUTE = struct.Struct("=IHHII"), struct.Struct("=BBBBI"), struct.Struct("=HH")
-_RTMSG = struct.Struct("=BBBBBBBBI")
-_NLMSG_ERROR, _NLMSG_DONE, _RTM_NEWADDR, _RTM_GETADDR, _RTM_GETROUTE = 2, 3, 20, 22, 26
-_REQUEST, _ACK, _DUMP_INTERRUPTED, _REPLACE, _DUMP, _CREATE = 0x1, 0x4, 0x10, 0x100, 0x300, 0x400
+_IFADDRMSG, _RTMSG = struct.Struct("=BBBBI"), struct.Struct("=BBBBBBBBI")
+_RTM_NEWADDR, _RTM_GETADDR, _RTM_GETROUTE = 20, 22, 26
+_REPLACE, _CREATE = 0x100, 0x400
 _IFA_ADDRESS, _IFA_LOCAL, _IFA_CACHEINFO = 1, 2, 6
 _IFA_F_NODAD = 0x2
 _RTA_DST, _RTN_LOCAL, _RTMGRP_IPV6_ROUTE = 1, 2, 0x400
-_TIMEOUT = 0.5
 
 
 def assign(vip: Vip, lifetime: int) -> None:
@@ -30,17 +27,16 @@ def assign(vip: Vip, lifetime: int) -> None:
     flags, preferred = (_IFA_F_NODAD, 0) if vip.address.version == 6 else (0, lifetime)
     body = _IFADDRMSG.pack(_family(vip), vip.prefix, flags, 0, socket.if_nametoindex(vip.interface))
     lifetimes = struct.pack("=IIII", preferred, lifetime, 0, 0)
-    for kind, value in {_IFA_LOCAL: vip.address.packed, _IFA_CACHEINFO: lifetimes}.items():
-        body += _ATTRIBUTE.pack(_ATTRIBUTE.size + len(value), kind) + value
-    _request(_RTM_NEWADDR, _ACK | _CREATE | _REPLACE, body)
+    body += pack_attributes({_IFA_LOCAL: vip.address.packed, _IFA_CACHEINFO: lifetimes})
+    _request(_RTM_NEWADDR, ACK | _CREATE | _REPLACE, body)
 
 
 def is_assigned(vip: Vip) -> bool:
     """Return whether the interface has the VIP, with any prefix length."""
     index = socket.if_nametoindex(vip.interface)
-    for body in _request(_RTM_GETADDR, _DUMP, _IFADDRMSG.pack(_family(vip), 0, 0, 0, 0)):
+    for body in _request(_RTM_GETADDR, DUMP, _IFADDRMSG.pack(_family(vip), 0, 0, 0, 0)):
         if _IFADDRMSG.unpack_from(body)[-1] == index:
-            values = {fields[1]: value for fields, value in _split(body[_IFADDRMSG.size :], _ATTRIBUTE)}
+            values = unpack_attributes(body[_IFADDRMSG.size :])
             if values.get(_IFA_LOCAL, values.get(_IFA_ADDRESS)) == vip.address.packed:
                 return True
     return False
@@ -64,10 +60,9 @@ def wait_for_route(vip: Vip, within: float) -> None:
 
 
 def _has_local_route(vip: Vip) -> bool:
-    packed = vip.address.packed
     body = _RTMSG.pack(_family(vip), vip.address.max_prefixlen, 0, 0, 0, 0, 0, 0, 0)
     try:
-        routes = _request(_RTM_GETROUTE, _ACK, body + _ATTRIBUTE.pack(_ATTRIBUTE.size + len(packed), _RTA_DST) + packed)
+        routes = _request(_RTM_GETROUTE, ACK, body + pack_attributes({_RTA_DST: vip.address.packed}))
     except OSError:  # no route, or one that rejects
         return False
     return any(_RTMSG.unpack_from(route)[7] == _RTN_LOCAL for route in routes)
@@ -78,25 +73,5 @@ def _family(vip: Vip) -> int:
 
 
 def _request(kind: int, flags: int, body: bytes) -> list[bytes]:
-    """Send one message, and return the bodies of the replies."""
-    replies: list[bytes] = []
-    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
-        kernel.settimeout(_TIMEOUT)
-        kernel.send(_HEADER.pack(_HEADER.size + len(body), kind, _REQUEST | flags, 1, 0) + body)
-        while True:
-            for fields, reply in _split(kernel.recv(1 << 16), _HEADER):
-                if fields[2] & _DUMP_INTERRUPTED:
-                    raise InterruptedError("the addresses changed while they were listed")
-                if fields[1] in (_NLMSG_ERROR, _NLMSG_DONE):
-                    if number := -struct.unpack_from("=i", reply)[0]:
-                        raise OSError(number, os.strerror(number))
-                    return replies
-                replies.append(reply)
-
-
-def _split(data: bytes, header: struct.Struct) -> Iterator[tuple[tuple[int, ...], bytes]]:
-    """Yield header fields and payload of records that begin with their length and are aligned to four bytes."""
-    while len(data) >= header.size:
-        fields = header.unpack_from(data)
-        yield fields, data[header.size : fields[0]]
-        data = data[(max(fields[0], header.size) + 3) & ~3 :]
+    with Netlink(socket.NETLINK_ROUTE) as kernel:
+        return kernel.request(kind, flags, body)

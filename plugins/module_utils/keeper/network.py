@@ -5,12 +5,13 @@ from __future__ import annotations
 
 import contextlib
 import selectors
-from typing import Any, Mapping, Optional
+from typing import Any, Collection, Mapping, Optional
 
 from ..errors import HaError
 from ..services.service_log import WARNING, log
 from . import address, hold_rules, neighbour, netlink, resets
 from .address import Vip
+from .frames import Prober
 from .waiting_clients import WaitingClients
 
 _REMOVAL_SECONDS = 0.3
@@ -106,8 +107,11 @@ class LazyLink:
             self._selector.register(self._socket, selectors.EVENT_READ)
         return self._socket
 
-    def probe(self) -> None:
-        self._use(neighbour.NeighbourSocket.probe)
+    def probe(self, prober: Optional[Prober]) -> None:
+        self._use(lambda link_socket: link_socket.probe(prober))
+
+    def probers(self) -> Collection[Prober]:
+        return self._socket.probers if self._socket else ()
 
     def announce(self) -> None:
         """Announce the VIP once it is reachable: the old holder then forwards its waiting clients, and only once."""
@@ -136,8 +140,11 @@ class LazyLink:
 class NoLink:
     """The link of a routed VIP, which needs no probes or announcements."""
 
-    def probe(self) -> None:
+    def probe(self, prober: Optional[Prober]) -> None:
         """Do nothing."""
+
+    def probers(self) -> Collection[Prober]:
+        return ()
 
     def announce(self) -> None:
         """Do nothing: the routing daemon announces the address."""

@@ -48,7 +48,7 @@ class PortLease:
         self._retry_at = -math.inf
         self._since = 0.0
         self._reason = lease.Decision(lease.NOTHING, "starting", "the keeper is starting")
-        self._error = ""
+        self._error = self._reset_error = ""
 
     @property
     def open_until(self) -> float:
@@ -72,6 +72,10 @@ class PortLease:
                 return
             elif not self._prepared:
                 self._prepare()
+            elif decision.action == lease.TAKE and self._reset_due:
+                self.reset_connections()
+                self._reset_due = False
+                self.act(read_facts, suspension_left)
             elif decision.action in (lease.TAKE, lease.RENEW):
                 self._open(decision, facts)
                 # This process may have been stopped between the decision and the call.
@@ -83,14 +87,20 @@ class PortLease:
             self._report(error)
 
     def reset_connections(self) -> None:
-        """Reset the connections of a port that was closed. This is slower than closing, so the loop does it last."""
+        """Reset the connections of a port that was closed. This is slower than closing, so the loop does it last.
+
+        After a failure, each step of the loop tries again, and so does the next opening of the port.
+        """
         if not self._reset_due:
             return
-        self._reset_due = False
         try:
             self._firewall.reset_connections()
         except HaError as error:
-            self._log(WARNING, f"{self._firewall.port}: idle connections were not reset: {error}")
+            if error.message != self._reset_error:
+                self._log(WARNING, f"{self._firewall.port}: idle connections were not reset: {error}")
+            self._reset_error = error.message
+        else:
+            self._reset_due, self._reset_error = False, ""
 
     def _prepare(self) -> None:
         """Close what an earlier keeper left open. On a replica this also shows that the port could be opened."""

@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import Sequence
 
 from ..errors import HaError
+from ..housekeeping import conntrack
 from ..programs import commands
-from . import port_rules, write_port
+from . import connections, port_rules, write_port
 
 _TIMEOUT = 30.0
 """Seconds for a command. The host may be busy, and no lease depends on these."""
@@ -52,8 +53,9 @@ def check(request: Request) -> list[str]:
     if request.write_port:
         port = port_rules.WritePort(request.write_port, request.mysql_port)
         write_port.run(["nft", "--check", "-f", "-"], port_rules.open_script(port, 0, 1.0), timeout=_TIMEOUT)
-        write_port.run(["conntrack", "--count"], timeout=_TIMEOUT)
-        return _firewall_warnings(list(ports.values()))
+        with write_port.asking_the_kernel():
+            connections.check_kernel()
+        return [*_firewall_warnings(list(ports.values())), *conntrack.timeout_warnings()]
     return []
 
 

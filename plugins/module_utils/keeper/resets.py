@@ -23,6 +23,8 @@ _TCP = 6
 _FIN, _SYN, _RST, _ACK = 0x01, 0x02, 0x04, 0x10
 _LOAD_WORD, _LOAD_BYTE = 0x20, 0x30
 _ETHERTYPE_IPV4, _ETHERTYPE_IPV6 = 0x0800, 0x86DD
+_WITHOUT_ECN = 0x3F
+"""The TCP flags except ECE and CWR, which a SYN has if it offers ECN (RFC 3168, section 6.1.1)."""
 _MAX_FRAMES = 256
 """Maximum number of frames answered in one call. The rest wait until the keeper has checked its lease."""
 
@@ -34,7 +36,7 @@ def _tcp_offset(address: Address) -> int:
 
 def segments_filter(address: Address, *, only_syn: bool = False) -> FilterProgram:
     """Return a BPF program that accepts only TCP segments for this address."""
-    syn = [(_LOAD_BYTE, _tcp_offset(address) + 13, _SYN)] if only_syn else []
+    syn = [(_LOAD_BYTE, _tcp_offset(address) + 13, _SYN, _WITHOUT_ECN)] if only_syn else []
     if isinstance(address, ipaddress.IPv4Address):
         return all_equal([(_LOAD_BYTE, 23, _TCP), (_LOAD_WORD, 30, int(address)), *syn])
     words = struct.unpack("!4I", address.packed)

@@ -1,28 +1,22 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Open and close the write port on this host, with ``nft``, ``conntrack`` and ``ss``."""
+"""Open and close the write port on this host, and reset its connections."""
 
 from __future__ import annotations
 
 import contextlib
 import errno
-import re
 import socket
-from typing import Optional, Sequence
+from typing import Iterator, Optional, Sequence
 
 from ..errors import HaError
 from ..programs import commands
-from . import port_rules
+from . import connections, port_rules
 from .port_rules import WritePort
 
-PACKAGES = {"nft": "nftables", "conntrack": "conntrack (conntrack-tools)", "ss": "iproute2 (iproute)"}
+PACKAGES = {"nft": "nftables", "ss": "iproute2 (iproute)"}
 
 NOT_INSTALLED = "it is not installed"
 _TIMEOUT = 2.0
-_CLIENTS_PER_CALL = 500
-"""The kernel limits the size of a socket filter."""
-
-_REPLY_TUPLE = re.compile(r" src=\S+ dst=\S+ sport=\d+ dport=\d+ .*?src=\S+ dst=(\S+) sport=\d+ dport=(\d+)")
-_ENDED = (" TIME_WAIT ", " CLOSE ")
 
 
 class Nftables:
@@ -52,20 +46,15 @@ class Nftables:
         """Close the port, but answer no established connection with a reset for ``seconds``."""
         run(["nft", "-f", "-"], port_rules.close_script(self.port, seconds))
 
-    def clients(self) -> list[str]:
-        """Return ``[address]:port`` of each connection through the port."""
-        clients = []
-        for family in ("ipv4", "ipv6"):
-            command = ["conntrack", "-L", "-f", family, "-p", "tcp", "--orig-zone", str(self.port.number)]
-            clients += parse_clients(run(command))
-        return clients
+    def clients(self) -> list[connections.Connection]:
+        """Return mysqld's connections that came through the port."""
+        with asking_the_kernel():
+            return connections.in_zone(self.port.mysql_port, self.port.number)
 
     def reset_connections(self) -> None:
         """Reset the connections through the port, so that idle clients notice and mysqld frees their locks."""
-        clients = self.clients()
-        for start in range(0, len(clients), _CLIENTS_PER_CALL):
-            peers = " or ".join(f"dst {client}" for client in clients[start : start + _CLIENTS_PER_CALL])
-            run(["ss", "--kill", "-Htn", "--filter", "-"], f"sport = :{self.port.mysql_port} and ( {peers} )\n")
+        with asking_the_kernel():
+            connections.reset(self.clients())
 
     def reserve(self) -> None:
         """Bind the port without listening: connections are refused, and no other program can take the port."""
@@ -101,10 +90,18 @@ def port_in_use(variable: str, number: int, cause: str) -> HaError:
     )
 
 
-def parse_clients(listing: str) -> list[str]:
-    """Return ``[address]:port`` of each live connection in the output of ``conntrack -L``, as mysqld sees it. Pure."""
-    live = (line for line in listing.splitlines() if not any(state in line for state in _ENDED))
-    return [f"[{match[1]}]:{match[2]}" for match in map(_REPLY_TUPLE.search, live) if match]
+@contextlib.contextmanager
+def asking_the_kernel() -> Iterator[None]:
+    """Turn the errors of ``connections`` into ``write_port_unavailable``."""
+    try:
+        yield
+    except OSError as error:
+        raise HaError(
+            "write_port_unavailable",
+            f"cannot list or reset TCP connections: {error.strerror or error}",
+            next_step="Check that the kernel has tcp_diag with CONFIG_INET_DIAG_DESTROY, and nf_conntrack_netlink, and"
+            " that this runs with CAP_NET_ADMIN.",
+        ) from error
 
 
 def remove_rules() -> None:

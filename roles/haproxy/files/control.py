@@ -99,8 +99,8 @@ def ask(config: Config, command: str) -> str:
 def state_file(config: Config, dump: str) -> str:
     """Return the server-state file for ``config``, given the running process's ``show servers state``.
 
-    The dump cannot be loaded as it is. Its ports would override the configuration's, HAProxy 1.8 skips servers whose
-    number has changed, and a server that it lacks would count as up until its first check.
+    The dump cannot be loaded as it is. Its ports would override the configuration's, and a server that it lacks would
+    count as up until its first check.
     """
     rows = [line.split() for line in dump.splitlines() if not line.startswith("#")]
     previous = {(row[1], row[3]): row for row in rows if len(row) > 12}

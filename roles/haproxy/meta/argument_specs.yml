@@ -83,7 +83,7 @@ argument_specs:
         elements: str
       haproxy_program:
         description:
-          - The path of C(haproxy), version 1.8 or later with systemd support.
+          - The path of C(haproxy), version 2.4 or later with systemd support.
         type: path
       haproxy_python:
         description:

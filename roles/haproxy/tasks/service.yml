@@ -6,13 +6,13 @@
   changed_when: false
   check_mode: false
 
-- name: Service | Refuse a version without seamless reloads
+- name: Service | Refuse a version whose health checks cannot compare terms
   ansible.builtin.assert:
-    that: __haproxy_version is version(__haproxy_oldest, '>=')
-    fail_msg: "{{ haproxy_program }} is HAProxy {{ __haproxy_version }}. Install {{ __haproxy_oldest }} or later."
+    that: __haproxy_version is version('2.4', '>=')
+    fail_msg: >-
+      {{ haproxy_program }} is HAProxy {{ __haproxy_version }}, which would send writes to the old primary after a forced promotion.
+      Install 2.4 or later, and name it in haproxy_program if it has another path.
     quiet: true
-  vars:
-    __haproxy_oldest: "{{ '2.4' if __haproxy_plan.servers | map(attribute='standby') is any else '1.8' }}"
 
 - name: Service | Validate and install the configuration
   ansible.builtin.template:

@@ -1,7 +1,7 @@
 ---
 __vip_mysqld_unit: mysql
 __vip_python: /usr/bin/python3
-__vip_write_port_packages: [conntrack, nftables]
+__vip_write_port_packages: [nftables]
 __vip_dns_hook_packages: [bind9-dnsutils]
 __vip_packages:
   - iproute2

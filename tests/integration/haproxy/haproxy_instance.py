@@ -18,7 +18,8 @@ from typing import Any
 import jinja2
 import yaml
 from ansible.plugins.filter.core import get_hash
-from ansible.plugins.test.core import version_compare
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import health_routes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.services.http_service import Request
 from waiting import eventually
 
 from tests import prerequisites
@@ -94,6 +95,7 @@ class Member:
         self.name, self.address = name, address
         self.passes: set[str] = set()
         self.suspended = False
+        self.term: int | None = 2
         self.requests: set[str] = set()
         self.answering = threading.Event()
         self.answering.set()
@@ -111,12 +113,15 @@ class Member:
     def _check(self, connection: socket.socket) -> None:
         request = connection.recv(4096).decode().split()
         if request:
-            self.requests.add(request[1])
+            self.requests.add(request[1].partition("terms=")[0].rstrip("?&"))
             self.answering.wait()
-            status = "200 OK" if request[1].partition("?")[0] in self.passes else "503 Service Unavailable"
+            # The keeper's own code compares the terms.
+            path, terms = request[1].partition("?")[0], request[1].rpartition("terms=")[2]
+            reply = health_routes.answer(Request("GET", f"/term?terms={terms}"), {"term": self.term}, 0.0)
+            status = reply.status if reply.status != 200 or path in ("/term", *self.passes) else 503
             if self.suspended and "x-haproxy-server-state:" in map(str.lower, request):
-                status = "423 Locked"
-            connection.sendall(f"HTTP/1.0 {status}\r\nContent-Length: 0\r\n\r\n".encode())
+                status = 423
+            connection.sendall(f"HTTP/1.0 {status:d} -\r\nContent-Length: {len(reply.body)}\r\n\r\n".encode() + reply.body)
 
     def release(self) -> None:
         self.answering.set()
@@ -165,8 +170,7 @@ class Instance:
 
     def configure(self, members: list[Member], addresses: tuple[str, ...] = ("127.0.0.1",), **variables: Any) -> None:
         environment = jinja2.Environment(trim_blocks=True, undefined=jinja2.StrictUndefined)
-        environment.filters["hash"], environment.tests["version"] = get_hash, version_compare
-        version = subprocess.run([self._program, "-v"], capture_output=True, text=True, check=True).stdout.split()[2]
+        environment.filters["hash"] = get_hash
         values = {
             **yaml.safe_load((ROLE / "defaults" / "main.yml").read_text()),
             "haproxy_writer_port": self.writer,
@@ -183,7 +187,6 @@ class Instance:
             "__haproxy_instance": "test",
             "__haproxy_run_directory": self.directory,
             "__haproxy_run_prefix": self.directory / "test",
-            "__haproxy_version": ".".join(version.split(".")[:2]),
             **variables,
         }
         environment.globals["lookup"] = lambda plugin, name: values[name]

@@ -58,7 +58,7 @@ def freeze_checks(haproxy: Instance) -> None:
 def test_writers_reach_the_write_port_and_readers_the_replicas(haproxy: Instance, members: list[Member]) -> None:
     assert {peer(haproxy.writer) for _attempt in range(6)} == {"db1/write"}
     assert {peer(haproxy.reader) for _attempt in range(6)} == {"db2/mysql", "db3/mysql"}
-    assert members[1].requests == {"/primary", "/replica?lag=5000ms"}
+    assert members[1].requests == {"/primary", "/replica?lag=5000ms", "/term"}
     report = control.verify(haproxy.config, 10)
     assert report["problems"] == report["warnings"] == []
 
@@ -138,6 +138,43 @@ def test_lag_stops_new_reads_only_and_readers_fall_back_to_the_write_port(
     assert {client.peer() for client in clients} == {"db2/mysql", "db3/mysql"}
     members[0].write.close()
     assert peer(haproxy.reader) == ""
+
+
+def force(haproxy: Instance, member: Member) -> None:
+    """Promote a member whose peers do not learn of it."""
+    member.write.open()
+    member.term, member.passes = 1002, {"/primary"}
+    haproxy.wait(primary=[member.name], replicas=[])
+    eventually(lambda: not haproxy.status()["backends"]["writer"]["db1:standby"]["up"], what="db1 is not tried")
+
+
+def peers_for(seconds: float, *ports: int) -> set[str]:
+    end, seen = time.monotonic() + seconds, set()
+    while time.monotonic() < end:
+        seen |= set(map(peer, ports))
+        time.sleep(0.01)
+    return seen
+
+
+def test_clients_follow_a_forced_promotion_in_one_city(haproxy: Instance, members: list[Member]) -> None:
+    client = Client(haproxy.writer)
+    force(haproxy, members[2])
+    assert client.peer() == ""
+    assert peers_for(0.3, haproxy.writer, haproxy.reader) == {"db3/write"}
+
+
+def test_the_old_primary_stays_down_while_the_forced_one_restarts(haproxy: Instance, members: list[Member]) -> None:
+    force(haproxy, members[2])
+    members[2].write.close()
+    members[2].term, members[2].passes = None, set()
+    assert peers_for(3, haproxy.writer) == {""}
+
+
+def test_the_old_primary_stays_down_during_a_reload(haproxy: Instance, members: list[Member]) -> None:
+    force(haproxy, members[2])
+    haproxy.configure(members[:3], haproxy_max_connections=199)
+    haproxy.reload()
+    assert peers_for(2, haproxy.writer, haproxy.reader) == {"db3/write"}
 
 
 def test_no_replica_is_read_from_before_its_first_check(stopped: Instance, members: list[Member]) -> None:

@@ -17,6 +17,8 @@ def run(program: frames.FilterProgram, frame: bytes) -> bool:
             if constant + size > len(frame):
                 return False
             accumulator = int.from_bytes(frame[constant : constant + size], "big")
+        elif code == 0x54:
+            accumulator &= constant
         elif code == 0x15:
             place += if_true if accumulator == constant else if_false
         elif code == 0x06:

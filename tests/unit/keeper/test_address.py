@@ -280,7 +280,7 @@ def test_failed_removal_is_an_error_only_if_the_vip_is_still_there(monkeypatch, 
         return listings.pop(0)
 
     monkeypatch.setattr(address, "run_ip", run_ip)
-    monkeypatch.setattr(address, "end_connections", lambda _vip: True)
+    monkeypatch.setattr(address, "end_connections", lambda _vip: None)
     if stays:
         with pytest.raises(HaError):
             address.absent(V4)

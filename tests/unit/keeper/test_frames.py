@@ -92,11 +92,20 @@ def test_routed_advertisement_is_not_a_claim() -> None:
 
 
 @pytest.mark.parametrize("address", [V4, V6], ids=["ipv4", "ipv6"])
-def test_filter_accepts_only_claims_to_this_address(address: frames.Address) -> None:
+def test_filter_accepts_only_claims_and_probes_for_this_address(address: frames.Address) -> None:
     program = frames.claims_filter(address)
     for frame in frames.announcements(address, MAC):
         assert run(program, frame)
     for frame in frames.announcements(address + 1, MAC):
         assert not run(program, frame)
-    assert not run(program, frames.probe(address, MAC))
+    assert run(program, frames.probe(address, MAC)) and not run(program, frames.probe(address + 1, MAC))
     assert not run(program, b"")
+
+
+@pytest.mark.parametrize("address", [V4, V6], ids=["ipv4", "ipv6"])
+def test_probe_names_its_sender_and_claims_nothing(address: frames.Address) -> None:
+    prober = frames.Prober.of(1002, "a-server-uuid")
+    frame = frames.probe(address, MAC, prober)
+    assert (frames.prober_of(frame), frames.claimed(frame)) == (prober, None)
+    assert len(frame) == (60 if address is V4 else 102)
+    assert frames.prober_of(frames.probe(address, MAC)) is None

@@ -177,5 +177,5 @@ def test_an_oversized_request_is_refused_and_the_next_is_served(port, request_by
 )
 def test_a_proxy_that_knows_a_forced_term_gets_409(values, target):
     codes = [ask(values, f"{target}terms={terms}").status for terms in (",,", "-,2,9,", "2,,1002,")]
-    assert codes == [200, 200, 409]
+    assert codes == [425, 200, 409]
     assert ask(values, "/term?terms=1002").body == b"2"

@@ -13,6 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.address import Vip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence_plan import PeerReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import FencingState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.frames import Prober
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, LocalStatus, Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease_quorum import Answer, LocalSemiSync
@@ -43,6 +44,7 @@ class Host:
         self.beat_at = -math.inf
         self.stranger_answers = self.suspended = False
         self.reported: list[str] = []
+        self.probing: list[Prober] = []
         self.sent: list[tuple[float, str]] = []
         self.journal: list[str] = []
         self.status: dict[str, Any] = {}
@@ -93,7 +95,11 @@ class Host:
             raise HaError("ip_failed", self.broken)
 
     # the link
-    def probe(self) -> None:
+    def probers(self) -> list[Prober]:
+        return self.probing
+
+    def probe(self, prober: Prober | None) -> None:
+        assert prober and prober == Prober.of(prober.term, ME)
         self.sent.append((self.now, "probe"))
         if self.stranger_answers:
             self.reported.append(OTHER_MAC)
@@ -167,6 +173,17 @@ def test_new_primary_takes_the_vip_within_a_tick_and_a_probe(host: Host) -> None
     taken = next(at for at, what in host.sent if what == "announce")
     assert taken - promoted <= TICK + 0.03 + TICK
     assert sum(what == "probe" for _at, what in host.sent) == 3
+
+
+@pytest.mark.parametrize(("term", "sender", "keeps"), [(1001, "2", False), (2, "2", True), (1001, "foreign", True)])
+def test_vip_is_released_to_a_member_that_was_promoted_by_force(host: Host, term, sender, keeps) -> None:
+    host.run(1.0)
+    host.quorum.put_row(ME, TermRow(1, 1, ME, (Member("db2", "", server_uuid="2"),), 1))
+    host.probing = [Prober.of(term, sender)]
+    host.run(TICK)
+    host.probing = []
+    host.run(5.0)
+    assert host.has_it == keeps
 
 
 @pytest.mark.parametrize("delay", [0.12, 0.15, 0.25, 0.33, 0.5])

@@ -25,6 +25,7 @@ class Firewall:
 
     def __init__(self, host):
         self.host, self.expires, self.resets, self.broken, self.delay = host, math.inf, 0, "", 0.0
+        self.failing_resets = 0
 
     @property
     def is_open(self):
@@ -48,6 +49,9 @@ class Firewall:
 
     def reset_connections(self):
         assert not self.is_open
+        if self.failing_resets:
+            self.failing_resets -= 1
+            raise HaError("write_port_unavailable", "timed out")
         self.resets += 1
 
 
@@ -83,6 +87,18 @@ def test_demotion_closes_the_write_port_and_resets_its_connections_within_a_tick
     vars(host).update(change)
     host.run(TICK)
     assert not firewall.is_open and firewall.resets == 2 and not is_primary(host)
+
+
+@pytest.mark.parametrize(("failures", "resets"), [(3, 2), (math.inf, 1)])
+def test_a_failed_reset_is_repeated_and_does_not_keep_the_port_closed(failures, resets):
+    host, firewall = keeper()
+    host.run(2)
+    host.writable, firewall.failing_resets = False, failures
+    host.run(1)
+    host.writable = True
+    host.run(1)
+    assert firewall.is_open and firewall.resets == resets
+    assert sum("were not reset" in line for line in host.journal) == 1
 
 
 def test_it_stays_open_without_a_gap_also_while_only_the_replicas_confirm_the_lease():
@@ -160,15 +176,3 @@ def test_the_timeout_is_never_zero_which_would_mean_forever_and_renewals_alterna
         "lease_b { 3307 timeout 1ms }",
         "lease_a { 3307 timeout 1ms }",
     ]
-
-
-def test_clients_are_named_as_mysqld_sees_them():
-    listing = (
-        "tcp 6 431999 ESTABLISHED src=10.0.0.5 dst=10.0.0.1 sport=40000 dport=3306 zone-orig=3307"
-        " src=10.0.0.1 dst=10.0.0.5 sport=3306 dport=51234 [ASSURED] mark=0 use=1\n"
-        "tcp 6 119 TIME_WAIT src=10.0.0.5 dst=10.0.0.1 sport=40001 dport=3306 zone-orig=3307"
-        " src=10.0.0.1 dst=10.0.0.5 sport=3306 dport=40001 [ASSURED] mark=0 use=1\n"
-        "tcp 6 59 CLOSE_WAIT src=fd00::5 dst=fd00::1 sport=40002 dport=3306 zone-orig=3307 packets=3 bytes=9"
-        " src=fd00::1 dst=fd00::5 sport=3306 dport=40002 packets=2 bytes=8 [ASSURED] mark=0 use=1\n"
-    )
-    assert write_port.parse_clients(listing) == ["[10.0.0.5]:51234", "[fd00::5]:40002"]

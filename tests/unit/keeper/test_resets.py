@@ -116,6 +116,13 @@ def test_filter_accepts_only_tcp_to_this_address(address: frames.Address, client
     assert not run(program, b"")
 
 
+@FAMILIES
+def test_filter_for_waiting_clients_accepts_a_syn_that_offers_ecn(address, client) -> None:
+    program = resets.segments_filter(address, only_syn=True)
+    accepted = [flags for flags in range(256) if run(program, frame(address, client, tcp(flags)))]
+    assert accepted == [SYN, SYN | 0x40, SYN | 0x80, SYN | 0xC0]
+
+
 def test_address_is_local_if_it_can_be_bound() -> None:
     assert resets.is_local(ipaddress.ip_address("127.0.0.1"))
     assert not resets.is_local(ipaddress.ip_address("192.0.2.1"))

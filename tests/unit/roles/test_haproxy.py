@@ -33,13 +33,10 @@ def render(role: str, host: str, expression: Any, own: dict[str, Any] | None = N
     return Templar(loader=DataLoader(), variables={**known, **known["hostvars"][host]}).template(expression)
 
 
-def configuration(version: str = "3.2", own: dict[str, Any] | None = None, **given: Any) -> str:
+def configuration(own: dict[str, Any] | None = None, **given: Any) -> str:
     (template,) = (sink.expression for sink in rendering.sinks("haproxy") if sink.where == "haproxy.cfg.j2")
     plan = {"listen_addresses": ["127.0.0.1", "::1"], "servers": render("haproxy", "app1", "__haproxy_servers", own)}
-    found = {
-        "__haproxy_preflight": {"stdout": json.dumps(plan)},
-        "__haproxy_version_output": {"stdout": f"HA-Proxy version {version}.27-493ce0b 2020/11/06"},
-    }
+    found = {"__haproxy_preflight": {"stdout": json.dumps(plan)}}
     return str(render("haproxy", "app1", template, **found, **given))
 
 
@@ -99,10 +96,6 @@ def test_managers_are_told_the_port_that_each_proxy_binds(app1: dict[str, Any], 
 def test_no_proxy_is_registered_if_all_reports_are_off() -> None:
     own = {name: {"haproxy_report_port": 0} for name in ("app1", "control1")}
     assert render("haproxy", "app1", "__haproxy_proxies", own) == []
-
-
-def test_old_versions_get_no_directive_that_they_lack() -> None:
-    assert "srvtcpka-idle" in configuration("2.4") and "tcpka-" not in configuration("1.8")
 
 
 def test_any_cluster_name_gives_a_distinct_instance_name() -> None:
