@@ -13,7 +13,8 @@ An archive is a directory (0700) with three files (0600):
 If a source file is encrypted, so are the first two (``log_file``). Sizes and checksums are those of their plain
 content.
 
-Format 1 archives have no ``rows.jsonl`` and remain valid.
+Format 1 archives have no ``rows.jsonl`` and remain valid. A large archive that mysqld waits for is written in that
+format, with ``rows_pending``, and ``add_rows`` completes it later.
 
 An archive is created atomically: it is built in a temporary directory, read back with the same reader, synced and
 renamed. It is never overwritten. The binlog and the data directory are not modified.
@@ -32,11 +33,11 @@ import re
 import shutil
 import stat
 import tempfile
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Iterator, Mapping, Optional
 
 from ..errors import HaError
-from ..files.durable_file import sync_directory
+from ..files.durable_file import replace, sync_directory
 from ..gtid import EMPTY, GtidSet, Interval, Origin
 from . import archive_rows, events, log_file
 from .archive_rows import ROWS_NAME
@@ -60,6 +61,9 @@ _PARTIAL = ".partial-"
 _MAX_MANIFEST_SIZE = 1 << 16
 """Upper bound on the size of a manifest without its transactions, in bytes."""
 _LOCK = ".lock"
+_ROWS_PENDING = "rows_pending"
+QUICKLY_DECODED = 1 << 20
+"""Bytes of events. Compressed ones may have a hundred times as many rows."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,6 +77,7 @@ class Request:
     :param data_directory: the base for relative names in the index, and the location of ``auto.cnf``. Defaults to the
         directory of the index.
     :param files: the files to read, oldest first, if there is no index.
+    :param defer_rows: leave the rows of a large archive to ``add_rows``.
     """
 
     wanted: GtidSet
@@ -83,6 +88,7 @@ class Request:
     data_directory: str = ""
     allow_missing: bool = False
     files: tuple[str, ...] = ()
+    defer_rows: bool = False
 
     def search(self) -> Search:
         return search(list(self.files or after_missing(read_index(self.index, self.data_directory))), self.wanted)
@@ -246,6 +252,8 @@ def archive(request: Request, *, apply: bool, now: float, host: str) -> Archived
     existing = _load_existing(target)
     if existing is not None:
         _check_matches_request(request, target, existing, uuid)
+        if existing.get(_ROWS_PENDING) and apply and not request.defer_rows:
+            existing = add_rows(target)
         text = _diff_text(target, existing)
         return Archived(False, target, _result_values(target, existing), text, text)
     result = request.search()
@@ -262,7 +270,7 @@ def archive(request: Request, *, apply: bool, now: float, host: str) -> Archived
                 _check_matches_request(request, target, concurrent, uuid)
                 text = _diff_text(target, concurrent)
                 return Archived(False, target, _result_values(target, concurrent), text, text)
-            manifest = _write(target, manifest, result)
+            manifest = _write(target, manifest, result, defer_rows=request.defer_rows)
     return Archived(True, target, _result_values(target, manifest), "", _diff_text(target, manifest))
 
 
@@ -622,7 +630,33 @@ def _locked(directory: str) -> Iterator[None]:
         os.close(descriptor)
 
 
-def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, Any]:
+def add_rows(target: str) -> dict[str, Any]:
+    """Write the rows of an archive that was created without them, and return its manifest.
+
+    :raises HaError: as ``archive``. The archive is then as valid as before.
+    """
+    manifest = load(target)
+    if not manifest.pop(_ROWS_PENDING, False):
+        return manifest
+    with _locked(os.path.dirname(target)):
+        if not (current := load(target)).get(_ROWS_PENDING):
+            return current
+        try:
+            with suppress(FileNotFoundError):
+                os.unlink(os.path.join(target, ROWS_NAME))
+            key = log_file.key_for_copy(os.path.join(target, LOG_NAME))
+            manifest = _write_rows(target, {**manifest, "format": FORMAT}, key)
+            replace(os.path.join(target, MANIFEST_NAME), _as_text(manifest)).close()
+        except OSError as error:
+            raise _unwritable(target, error) from error
+        return manifest
+
+
+def _as_text(manifest: Mapping[str, Any]) -> str:
+    return json.dumps(manifest, indent=2, sort_keys=True) + "\n"
+
+
+def _write(target: str, manifest: dict[str, Any], result: Search, *, defer_rows: bool) -> dict[str, Any]:
     parent, name = os.path.split(target)
     partial = ""
     try:
@@ -630,9 +664,16 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
         key = log_file.key_for_copy(*{each.path for each in result.found})
         manifest = _write_log(partial, manifest, result, key)
         _read_back(os.path.join(partial, LOG_NAME), manifest)
-        manifest = _write_rows(partial, manifest, key)
+        if defer_rows and manifest["archive"]["size"] > QUICKLY_DECODED:
+            manifest = {
+                **{name: manifest[name] for name in manifest.keys() - {"rows"}},
+                "format": 1,
+                _ROWS_PENDING: True,
+            }
+        else:
+            manifest = _write_rows(partial, manifest, key)
         with _new_file(os.path.join(partial, MANIFEST_NAME)) as stream:
-            stream.write(json.dumps(manifest, indent=2, sort_keys=True).encode() + b"\n")
+            stream.write(_as_text(manifest).encode())
         sync_directory(partial)
         os.rename(partial, target)
         partial = ""

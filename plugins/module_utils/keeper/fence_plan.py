@@ -110,6 +110,10 @@ class Decision:
     revision: int = 0
     deposed_by: Optional[PeerReport] = None
 
+    @property
+    def is_demoted_and_silent(self) -> bool:
+        return self.code == "server_silent" and self.deposed_by is not None
+
 
 def tenure(local: lease.Facts, timing: lease.Timing, before: Optional[Tenure]) -> Optional[Tenure]:
     """Return the local server's tenure as primary, given the previous value."""
@@ -146,8 +150,8 @@ def decide(facts: Facts, timing: lease.Timing) -> Decision:
     if not open_primary:
         return Decision(NOTHING, claim.code, claim.text)
     if claim.code == "server_silent":
-        # Nothing can be done to the server yet, but we should know whether it is demoted by the time it responds.
-        return _decision(seen, ASK_PEERS, claim.code, claim.text)
+        # It cannot be fenced. If it is demoted and stays silent, it is restarted.
+        return _decision(seen, ASK_PEERS, claim.code, claim.text, newer)
     if newer is not None:
         return _decision(seen, FENCE, "deposed", f"demoted: {_describe_record(newer)}", newer)
     if seen.offline:

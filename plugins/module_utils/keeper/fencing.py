@@ -125,11 +125,11 @@ class FencingState(SharedState):
             return not self._stopped and _key(self._decision) == _key(decision)
 
     def wait_for_work(self, within: float) -> Optional[fence_plan.Decision]:
-        """Wait until there is local work: sessions to end, a fence to set or a membership record to read."""
+        """Wait until there is local work: sessions to end, a fence to set, a restart, or a record to read."""
 
         def due() -> bool:
             decision = self._decision
-            if decision.action in (fence_plan.END_SESSIONS, fence_plan.FENCE):
+            if decision.action in (fence_plan.END_SESSIONS, fence_plan.FENCE) or decision.is_demoted_and_silent:
                 return True
             return decision.action == fence_plan.ASK_PEERS and decision.revision != self._revision
 
@@ -243,6 +243,8 @@ class Fencer(Worker):
 
     def execute_decision(self, order: fence_plan.Decision) -> None:
         """Execute the decision once. The loop repeats it for as long as it applies."""
+        if self._restart is not None and order.is_demoted_and_silent:
+            self._restart.silent((order.term, order.revision), self._clock())
         try:
             session = self.session()
             self._read_row(session)

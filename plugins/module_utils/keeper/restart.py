@@ -14,6 +14,8 @@ from ..programs import commands
 
 AFTER = 10.0
 """Seconds between the fence and the restart, during which the failover can inspect the old primary."""
+AFTER_SILENT = 30.0
+"""Seconds for which a demoted primary may not respond. An account change that waits for its ACK blocks it for ever."""
 
 _GATE = "rejoin.gate"
 
@@ -45,13 +47,20 @@ class Restart:
 
         :param row: term and revision of its latest membership record, which has been superseded on other servers.
         """
+        self._restart_after(AFTER, "fenced", row, now)
+
+    def silent(self, row: tuple[int, int], now: float) -> None:
+        """Do the same for a demoted server that does not respond, and so cannot be fenced."""
+        self._restart_after(AFTER_SILENT, "not responding", row, now)
+
+    def _restart_after(self, seconds: float, state: str, row: tuple[int, int], now: float) -> None:
         if row != self._demoted_record:
             self._demoted_record, self._since, self._done = row, now, False
-        if self._done or not self._unit or now - self._since < AFTER:
+        if self._done or not self._unit or now - self._since < seconds:
             return
         before_start = self._run(("show", "--property=ExecStartPre", "--value", self._unit))
         if before_start is None or _GATE not in before_start:
             self._done = before_start is not None
             return
-        self._log(f"demoted and fenced for {now - self._since:.0f} s: restarting {self._unit} to rejoin as a replica")
+        self._log(f"demoted and {state} for {now - self._since:.0f} s: restarting {self._unit} to rejoin as a replica")
         self._done = self._run(("restart", "--no-block", self._unit)) is not None

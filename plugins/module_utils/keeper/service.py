@@ -49,6 +49,7 @@ from .disk_writer import DiskWriter
 from .endpoints import Endpoints
 from .failed_applier import FailedApplier
 from .foreign_ack import AcknowledgerGuard
+from .freed_space import FreedSpace
 from .hook import HookRunner
 from .housekeeping import COMPRESSION, Housekeeping
 from .lost_ack import LostAcknowledgement
@@ -57,6 +58,7 @@ from .network import Kernel, LazyLink, NoLink
 from .port_lease import PortLease
 from .rebuild_trigger import RebuildTrigger
 from .replica import ReplicaMonitor
+from .resent_transaction import ResentTransaction
 from .restart import Restart
 from .status import clock
 from .switchover_worker import SwitchoverWorker
@@ -358,6 +360,8 @@ def _start_polling_peers(
     FailedApplier(local_state, opener, clock, functools.partial(log, WARNING)).start()
     limits = flow_control.Settings(settings.max_failover_lag, settings.timing, settings.run_directory)
     inform = functools.partial(log, INFO)
+    ResentTransaction(local_state, opener, distant, clock, settings.run_directory, inform).start()
+    FreedSpace(local_state, opener, clock, inform).start()
     LostAcknowledgement(local_state, quorum, opener, clock, settings.timing, inform).start()
     flow_control.FlowControl(limits, local_state, opener, quorum, Poller(connect), clock, inform).start()
 

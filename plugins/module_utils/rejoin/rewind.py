@@ -66,7 +66,7 @@ def rewind(
     """
     with block_startup(paths.data_directory):
         reach("archive:before")
-        archived = archive_transactions(plan.surplus, paths, archive_settings, now=now)
+        archived = archive_transactions(plan.surplus, paths, archive_settings, now=now, defer_rows=True)
         reach("archive:after")
         size = log_file.size_of(plan.path)
         name = f"{own_uuid}-{os.path.basename(plan.path)}-{plan.offset}.cut"
@@ -96,12 +96,19 @@ def rewind(
 
 
 def archive_transactions(
-    gtids: GtidSet, paths: ServerPaths, archive_settings: ArchiveSettings, *, now: float, apply: bool = True
+    gtids: GtidSet,
+    paths: ServerPaths,
+    archive_settings: ArchiveSettings,
+    *,
+    now: float,
+    apply: bool = True,
+    defer_rows: bool = False,
 ) -> str:
     """Archive transactions that only this server has, and return the directory. Raises like ``archive.archive``."""
     request = archive.Request(
         gtids, paths.index, archive_settings.archives, archive_settings.cluster, data_directory=paths.data_directory
     )
+    request = dataclasses.replace(request, defer_rows=defer_rows)
     return archive.archive(request, apply=apply, now=now, host=archive_settings.host).path
 
 

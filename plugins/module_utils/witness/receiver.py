@@ -30,6 +30,7 @@ CONNECT_TIMEOUT = 4.0
 _RECORD_TIMEOUT = 2.0
 SILENCE = 8.0
 """Seconds without data after which the source counts as gone: the highest replica_net_timeout that a lease allows."""
+LONGEST_SILENCE = 512.0
 DISK_ERROR, SOURCE_REFUSED, LOST = ER.ERROR_ON_WRITE, ER.SOURCE_FATAL_ERROR_READING_BINLOG, ER.SERVER_LOST
 """MySQL's error numbers for these causes."""
 _BUFFER = 2 << 20
@@ -156,6 +157,8 @@ class Receiver(threading.Thread):
         self._found = found
         self._heard = heard
         self._ordered = ordered
+        self._timed_out = (0.0, 0)
+        """After which transaction reads have timed out, and how often."""
         self._stopped = threading.Event()
         self._streaming = threading.Lock()
         self._socket: Optional[socket.socket] = None
@@ -288,7 +291,7 @@ class Receiver(threading.Thread):
         # itself acknowledges nothing; see ``keeper/lost_ack_plan.py``.
         _send(connection, protocol.dump_gtid(tail.view.received, self._config.server_id))
         while not self._stopped.is_set():
-            filled += _receive(connection, memoryview(buffer)[filled:])
+            filled += self._receive_patiently(connection, memoryview(buffer)[filled:])
             used = copier.feed(buffer, filled)
             buffer[: filled - used], filled = buffer[used:filled], filled - used
             copier.flush()
@@ -311,11 +314,22 @@ class Receiver(threading.Thread):
                 if used < _SMALL:
                     tail.pad()
 
+    def _receive_patiently(self, connection: socket.socket, space: memoryview) -> int:
+        """Wait longer after each timeout at the same transaction: a source reads a whole event before it sends any."""
+        at, timeouts = self._timed_out
+        timeouts = timeouts if at == self._progress.last_queued_at else 0
+        try:
+            return _receive(connection, space, min(SILENCE * 4**timeouts, LONGEST_SILENCE))
+        except _Failure as failure:
+            if isinstance(failure.__cause__, socket.timeout):
+                self._timed_out = self._progress.last_queued_at, timeouts + 1
+            raise
 
-def _receive(connection: socket.socket, space: memoryview) -> int:
+
+def _receive(connection: socket.socket, space: memoryview, within: float) -> int:
     """Wait for data, then read all that has arrived."""
     try:
-        connection.settimeout(SILENCE)
+        connection.settimeout(within)
         count = connection.recv_into(space)
         if not count:
             raise ConnectionResetError(errno.ECONNRESET, "the source closed the connection")

@@ -376,9 +376,9 @@ def test_source_modified_during_copy_is_detected(request_: Request, monkeypatch:
     path = Path(request_.index).parent / "binlog.000001"
     real = archive_module._write
 
-    def change(*arguments: Any) -> Any:
+    def change(*arguments: Any, **options: Any) -> Any:
         path.write_bytes(content("plain")[:1500] + b"!" + content("plain")[1501:])
-        return real(*arguments)
+        return real(*arguments, **options)
 
     monkeypatch.setattr(archive_module, "_write", change)
     assert error_of(request_).code == "archive_damaged"
@@ -577,3 +577,14 @@ def test_rows_corrupted_later_raise_an_error(request_: Request) -> None:
 def test_load_refuses_a_non_archive(tmp_path: Path) -> None:
     with pytest.raises(HaError, match="archive_damaged"):
         archive_module.load(str(tmp_path / "none"))
+
+
+def test_deferred_rows_equal_those_written_at_once(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(archive_module, "QUICKLY_DECODED", 10)
+    at_once = Path(run(dataclasses.replace(request_, directory=request_.directory + "2")).path)
+    deferred = Path(run(dataclasses.replace(request_, defer_rows=True)).path)
+    assert not (deferred / "rows.jsonl").exists() and archive_module.load(str(deferred))["rows_pending"]
+    (deferred / "rows.jsonl").write_text("left by a killed run")
+    for _again in range(2):
+        assert archive_module.add_rows(str(deferred)) == archive_module.load(str(at_once))
+    assert (deferred / "rows.jsonl").read_bytes() == (at_once / "rows.jsonl").read_bytes()

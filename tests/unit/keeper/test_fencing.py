@@ -411,3 +411,13 @@ def test_fencer_has_work_while_an_action_or_a_record_read_is_pending(fencing_sta
     fencing_state.stop()
     assert fencing_state.wait_for_work(0.0) is None
     assert fencing_state.wait_for_question(0.0) is None
+
+
+def test_demoted_server_that_hangs_is_work_for_the_fencer(fencing_state: FencingState) -> None:
+    silent = dataclasses.replace(ASK, code="server_silent")
+    fencing_state.put_row(ME, 9, ())
+    fencing_state.order(silent)
+    assert fencing_state.wait_for_work(0.0) is None
+    demoted = dataclasses.replace(silent, deposed_by=said("ON", 1.0))
+    fencing_state.order(demoted)
+    assert fencing_state.wait_for_work(0.0) == demoted

@@ -9,7 +9,7 @@ import random
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import health, port_rules, write_port
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import health, port_rules
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.loop import Loop, Routing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.port_lease import PortLease

@@ -6,7 +6,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import AFTER, Restart, systemctl
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.restart import (
+    AFTER,
+    AFTER_SILENT,
+    Restart,
+    systemctl,
+)
 
 GATED = "{ path=/usr/bin/env ; argv[]=/usr/bin/env python3 -m a.rejoin.gate --config /x ; ignore_errors=yes }"
 RESTARTED = ("restart", "--no-block", "mysql")
@@ -70,3 +75,13 @@ def test_failed_systemctl_is_retried(busy: int) -> None:
 def test_systemctl_returns_none_without_systemd(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/nowhere")
     assert systemctl(("show", "--property=ExecStartPre", "--value", "mysql")) is None
+
+
+def test_silent_server_gets_more_time_than_a_fenced_one() -> None:
+    systemd = Systemd()
+    restart, logged = watched(systemd)
+    for now in (0.0, AFTER, AFTER_SILENT - 0.1):
+        restart.silent((3, 1), now)
+    assert systemd.asked == []
+    restart.silent((3, 1), AFTER_SILENT)
+    assert systemd.asked[-1] == RESTARTED and "not responding" in logged[0]
