@@ -9,6 +9,9 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: writes are unavailable or unsafe, or data was lost; an operator is needed"
           runbook: "Run mysql-ha status for the cause and the next step."
+          next_step: &next_step >-
+            {{ with printf "mysql_ha_cluster_next_step_info{cluster=%q}" $labels.cluster | query }}{{ . | first | label "action" }}:
+            {{ if eq (. | first | label "automatic") "true" }}run the playbook lossless.mysql_ha.repair{{ else }}see mysql-ha status{{ end }}{{ end }}
           section: "docs/runbook.md#what-you-see"
           section_innodb_cluster: "docs/runbook.md#innodb-cluster"
       - alert: ProofWithdrawn
@@ -33,6 +36,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: failover is not possible; the next failure would stop writes"
           runbook: "Run mysql-ha explain CLUSTER to list the failover blockers."
+          next_step: *next_step
           section: "docs/runbook.md#no-failover-is-possible"
           section_innodb_cluster: "docs/runbook.md#an-innodb-cluster-member-is-missing-or-lags"
       - alert: ClusterNeedsAttention
@@ -42,6 +46,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }}: the status has been WARNING or CRITICAL for an hour"
           runbook: "Run mysql-ha status."
+          next_step: *next_step
           section: "docs/runbook.md#what-you-see"
           section_innodb_cluster: "docs/runbook.md#innodb-cluster"
       - alert: RecoveryUnacknowledged

@@ -22,11 +22,16 @@ TIMEOUT_RANGE = f"from {SHORTEST_TIMEOUT:g} to {LONGEST_TIMEOUT:g} seconds"
 
 _GROUP_SUSPECTS_AFTER = 5.0
 """Fixed in Group Replication."""
+_VIP_EXPIRY = 1.5
+"""Seconds after the timeout within which the kernel removes the VIP of a keeper that hangs."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Detection:
-    """The derived values, in seconds. ``heartbeat``: the interval of the keeper's and of the replication heartbeat."""
+    """The derived values, in seconds. ``heartbeat``: the interval of the keeper's and of the replication heartbeat.
+
+    ``lease_wait``: the longest that a primary keeps its clients once its replicas have stopped.
+    """
 
     heartbeat: float
     lease: float
@@ -40,6 +45,7 @@ class Detection:
     check_interval: float
     check_failures: int
     expel_timeout: int
+    lease_wait: float
 
 
 def is_valid(timeout: float) -> bool:
@@ -69,6 +75,7 @@ def derive(timeout: float) -> Detection:
         # An unanswered check takes one interval, and the next begins one interval later.
         check_failures=max(5, math.ceil(timeout / (2 * check_interval)) + 1),
         expel_timeout=max(math.ceil(timeout - _GROUP_SUSPECTS_AFTER), 0),
+        lease_wait=timeout + _VIP_EXPIRY,
     )
 
 

@@ -27,6 +27,11 @@ options:
     description: The backup repository.
     type: path
     required: true
+  only_if_needed:
+    description: Run the job only if there is no restorable backup, or none after a gap in the archived binlog.
+    type: bool
+    default: false
+    version_added: 0.4.0
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.progress
@@ -96,13 +101,15 @@ SPEC: dict[str, Any] = {
     "job": {"type": "str", "required": True, "choices": ["backup", "verification"]},
     "name": {"type": "str", "required": True},
     "directory": {"type": "path", "required": True},
+    "only_if_needed": {"type": "bool", "default": False},
     **glue.PROGRESS_SPEC,
 }
 
 
 def run_unit(params: Mapping[str, Any], check_mode: bool, _warn: Callable[[str], None]) -> glue.Outcome:
-    if check_mode:
-        return glue.Outcome(True, {"status": 0, "message": "", "newest_backup": "", **long_step.FINISHED})
+    is_due = not params["only_if_needed"] or params["under_way"] or unit_run.needs_backup(params["directory"])
+    if check_mode or not is_due:
+        return glue.Outcome(bool(is_due), {"status": 0, "message": "", "newest_backup": "", **long_step.FINISHED})
     job, name = params["job"], params["name"]
     values = long_step.follow(
         f"{unit_run.PROGRESS_DIRECTORY}/{unit_run.unit_of(job, name)}",

@@ -133,6 +133,13 @@ options:
       - Timeout in seconds for one step on one server.
     type: float
     default: 1.5
+  lease_wait:
+    description:
+      - Seconds for which the old primary may keep its clients once its replicas have stopped receiving. An emergency
+        failover allows no writes before then, unless it has fenced the old primary or that is known to be down.
+    type: float
+    default: 3.5
+    version_added: 0.4.0
   lock_wait:
     description:
       - Seconds to wait for another run to end.
@@ -295,6 +302,8 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.incident import Context
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.read import advising, ask
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import alone, force, move_city
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import Request
@@ -313,6 +322,7 @@ REQUEST_OPTIONS = (
     "stall_timeout",
     "deadline",
     "lock_wait",
+    "lease_wait",
     "decided_by",
     "replace_primary",
 )
@@ -340,6 +350,7 @@ SPEC = dict(
     block_budget={"type": "float", "default": 2.0},
     stall_timeout={"type": "float", "default": 10.0},
     deadline={"type": "float", "default": 1.5},
+    lease_wait={"type": "float", "default": 3.5},
     lock_wait={"type": "float", "default": 0.0},
     acknowledgement={"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     journal_directory={"type": "path", "default": "/var/lib/lossless-mysql-ha/journal"},
@@ -365,16 +376,17 @@ def work(params, check_mode, warn):
     elif request.mode == alone.MODE:
         report = alone.continue_in(params["city"], request, target, check_only=check_mode)
     else:
-        report = fail_over(
-            members,
-            login,
-            replication,
-            request,
-            cluster=params["cluster"],
-            journal_directory=params["journal_directory"],
-            acknowledgement=params["acknowledgement"],
-            check_only=check_mode,
-        )
+        with advising(lambda: ask(members, login, Context.of(params["cluster"], params))):
+            report = fail_over(
+                members,
+                login,
+                replication,
+                request,
+                cluster=params["cluster"],
+                journal_directory=params["journal_directory"],
+                acknowledgement=params["acknowledgement"],
+                check_only=check_mode,
+            )
     return glue.Outcome(
         report.changed,
         report.as_result(),

@@ -43,9 +43,17 @@ options:
         on it if the membership record counts it.
       - V(stopped) stops both threads. Refused for a semi-sync replica if fewer than k others acknowledge, because
         writes would block.
+      - V(given_up) accepts the loss of O(given_up), which a withdrawn proof names, if the old primary does not answer.
+        Otherwise it does nothing, and M(lossless.mysql_ha.mysql_rejoin) records that. It returns only RV(gone).
     type: str
-    choices: [in_service, out_of_service, repointed, started, stopped]
+    choices: [in_service, out_of_service, repointed, started, stopped, given_up]
     required: true
+  given_up:
+    description:
+      - For O(state=given_up), the GTID set whose loss is accepted.
+    type: str
+    default: ""
+    version_added: 0.4.0
   reason:
     description:
       - Why the member is taken out of service. The status shows it, and the membership record keeps it until the member
@@ -108,6 +116,11 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+gone:
+  description: Whether the transactions are those of a withdrawn proof whose server no longer answers.
+  returned: with O(state=given_up)
+  type: bool
+  version_added: 0.4.0
 primary:
   description: The name of the primary.
   returned: success
@@ -187,6 +200,8 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import lost_server
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.maintain import as_result, maintain
@@ -209,9 +224,10 @@ SPEC = dict(
     name={"type": "str", "required": True},
     state={
         "type": "str",
-        "choices": ["in_service", "out_of_service", "repointed", "started", "stopped"],
+        "choices": ["in_service", "out_of_service", "repointed", "started", "stopped", "given_up"],
         "required": True,
     },
+    given_up={"type": "str", "default": ""},
     reason={"type": "str", "default": "maintenance"},
     connect_retry={"type": "int", "default": 1},
     receiver_timeout={"type": "float", "default": 10.0},
@@ -221,6 +237,10 @@ SPEC = dict(
 def work(params, check_mode, warn):
     """Run one operation on one member; see ``replication/member.py``."""
     members = glue.members(params)
+    if params["state"] == "given_up":
+        gtids = GtidSet.parse(params["given_up"])
+        found = lost_server.give_up(members, glue.login(params), params["name"], gtids, check_only=check_mode)
+        return glue.Outcome(any(not each.given_up for each in found), {"gone": bool(found)})
     desired = DesiredState(
         members,
         user_prefix=params["replication_user_prefix"],

@@ -240,6 +240,8 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.incident import Context
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.read import advising, ask
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge, describe_topology
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
@@ -287,15 +289,16 @@ def work(params, check_mode, warn):
         rebuild=frozenset(params["rebuild"]),
     )
     options = ExecutionOptions.of(params, glue.clone_login(params))
-    report = converge(
-        members,
-        glue.login(params),
-        desired,
-        options,
-        cluster=params["cluster"],
-        connect_timeout=params["connect_timeout"],
-        check_only=check_mode,
-    )
+    with advising(lambda: ask(members, glue.login(params), Context.of(params["cluster"], params))):
+        report = converge(
+            members,
+            glue.login(params),
+            desired,
+            options,
+            cluster=params["cluster"],
+            connect_timeout=params["connect_timeout"],
+            check_only=check_mode,
+        )
     for warning in report.warnings:
         warn(warning)
     return glue.Outcome(

@@ -31,6 +31,41 @@ options:
       - Number of seconds after which a member that has not responded is considered unreachable.
     type: float
     default: 2.0
+  advice:
+    description:
+      - Also return RV(advice), the next step, and add it to RV(summary). This needs the account C(lossless_admin).
+      - The suboptions are the values that the advised playbooks would use.
+    type: dict
+    version_added: 0.4.0
+    suboptions:
+      acknowledgements:
+        description: The k of the inventory. V(0) stands for that of the membership record.
+        type: int
+        default: 0
+      survive:
+        description: The losses that the cluster must survive.
+        type: list
+        elements: str
+        choices: [host, zone, city]
+        default: [host]
+      lower_k:
+        description: As in M(lossless.mysql_ha.mysql_failover).
+        type: str
+        choices: [never, to_remaining]
+        default: never
+      replication_user_prefix:
+        description: The prefix of the replication accounts.
+        type: str
+        default: lossless_repl_
+      journal_directory:
+        description: The failover journals of this host. If they cannot be read, an interrupted run is not noticed.
+        type: path
+        default: /var/lib/lossless-mysql-ha/journal
+      lost:
+        description: The members that could not be started. No step then counts on them.
+        type: list
+        elements: str
+        default: []
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes.info_module
   - lossless.mysql_ha.attributes
@@ -156,6 +191,16 @@ withdrawn_proofs:
   returned: always
   type: list
   elements: dict
+advice:
+  description:
+    - C(steps) has the next step and those that are known to follow, and is empty if there is nothing to do.
+    - C(otherwise) is the step to take if the first is impossible. C(outage) is whether clients cannot commit, and
+      C(text) the advice as text.
+    - Each step has C(action), C(why), C(instruction), C(members), C(command), C(variables), C(cost) (what it may lose)
+      and C(automatic) (the playbook C(repair) takes it).
+  returned: with O(advice)
+  type: dict
+  version_added: 0.4.0
 summary:
   description: A short text summary of the result.
   returned: always
@@ -192,6 +237,10 @@ slowest_ms:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.group import advise as advise_group
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.incident import Context
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.plan import advise
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.read import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import cluster as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import (
@@ -216,6 +265,17 @@ SPEC = dict(
     **glue.MEMBERS_SPEC,
     acknowledgement={"type": "str", "choices": ["disk", "memory", "witness"], "default": "disk"},
     deadline={"type": "float", "default": 2.0},
+    advice={
+        "type": "dict",
+        "options": {
+            "acknowledgements": {"type": "int", "default": 0},
+            "survive": {"type": "list", "elements": "str", "choices": ["host", "zone", "city"], "default": ["host"]},
+            "lower_k": {"type": "str", "choices": ["never", "to_remaining"], "default": "never"},
+            "replication_user_prefix": {"type": "str", "default": "lossless_repl_"},
+            "journal_directory": {"type": "path", "default": "/var/lib/lossless-mysql-ha/journal"},
+            "lost": {"type": "list", "elements": "str", "default": []},
+        },
+    },
 )
 
 
@@ -229,6 +289,9 @@ def read_topology(params, check_mode, warn):
         versions = service_versions.warnings(pool, observation.database_servers, within=params["deadline"])
         settings = differing_settings.warnings(pool, observation.database_servers, within=params["deadline"])
         damage = read_findings(pool, observation, within=params["deadline"])
+        context = Context.of(params["cluster"], params["advice"]) if params["advice"] else None
+        is_group = bool(group_replication_refusals(observation))
+        advice = advise(read(pool, observation, context)) if context and not is_group else None
     finally:
         pool.close()
     diagnosis = diagnose(observation, acknowledgement=params["acknowledgement"])
@@ -239,9 +302,11 @@ def read_topology(params, check_mode, warn):
     found["restart_loops"] = [each.message for each in observation.silent.values() if restart_loop.MARK in each.message]
     found["host_warnings"] = host_report.warnings(observation)
     found["summary"] += [f"WARNING: {warning}" for warning in found["host_warnings"]]
-    if group_replication_refusals(observation):
+    if is_group:
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
-        found.update(status.as_result(group.read_status(cluster, within=params["deadline"])))
+        snapshot = group.read_snapshot(cluster, within=params["deadline"])
+        found.update(status.as_result(status.judge(snapshot)))
+        advice = advise_group(snapshot, context.lost) if context else None
     found["host_warnings"] += [*versions, *settings]
     found["summary"] += [f"WARNING: {warning}" for warning in (*versions, *settings)]
     if damage:
@@ -253,6 +318,9 @@ def read_topology(params, check_mode, warn):
     lost = [each for each in withdrawals if not each.given_up]
     found["withdrawn_proofs"] = [each.as_result() for each in lost]
     found["summary"][1:1] = [line for each in lost for line in (f"DATA LOSS: {each.message}.", each.next_step)]
+    if advice:
+        found["advice"] = advice.as_result()
+        found["summary"] += [f"Next: {advice.text}"] if advice.steps else []
     return glue.Outcome(
         False, {**found, "health": health(found), "msg": "; ".join([found["verdict"], *found["reasons"]])}
     )

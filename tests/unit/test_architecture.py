@@ -53,6 +53,8 @@ _REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
 # The other packages that each package may import. An unlisted package is a finding: add it with its dependencies.
 _BACKUP = frozenset({"backup", "rows", "http_service", "atomic_json", "innodb"})
+_REJOIN = _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report", "forced_term"} | _HOUSEKEEPING
+_ADVICE = _REJOIN | {"journal", "failover", "rejoin", "group", "flow_control"}
 PACKAGES: dict[str, frozenset[str]] = {
     "base": frozenset(),
     "config_file": frozenset({"base"}),
@@ -84,7 +86,7 @@ PACKAGES: dict[str, frozenset[str]] = {
     "clone": _READING | {"durable_file"},
     "replication": _READING | {"binlog", "clone", "durable_file"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
-    "rejoin": _SEMI_SYNC | _SERVICE | {"rows", "relay_log_report", "forced_term"} | _HOUSEKEEPING,
+    "rejoin": _REJOIN,
     "keeper": _READING
     | {"config_file", "http_service", "prometheus", "service_runner", "atomic_json", "hook_environment"}
     | {"durable_file", "relay_log_report", "forced_term", "flow_control", "drain"}
@@ -113,12 +115,9 @@ PACKAGES: dict[str, frozenset[str]] = {
     "upgrade": _SEMI_SYNC | _SERVICE | _BACKUP,
     # InnoDB Cluster. It is independent of the semi-sync packages; the manager imports both.
     "group": _READING | {"clone", "journal", "flow_control"} | _HOUSEKEEPING | _SERVICE,
+    "advice": _ADVICE,
     "router": _READING | _SERVICE,
-    "manager": _SEMI_SYNC
-    | _REPORTING
-    | _SERVICE
-    | {"http_service", "journal", "failover", "group", "hook_environment", "flow_control", "atomic_json"}
-    | _HOUSEKEEPING,
+    "manager": _ADVICE | _REPORTING | {"advice", "http_service", "hook_environment"},
 }
 PLANNERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}
@@ -130,6 +129,8 @@ PURE_IMPORTS = {
     ("binlog/single_rows.py", "binlog/files.py"): "Content",
     ("topology/proof.py", "server/skipped_transactions.py"): "Skip",
     ("manager/sample.py", "server/keeper_report.py"): "AWAITS_REBUILD, DAMAGE_CODES, Problem",
+    ("advice/incident.py", "server/keeper_report.py"): "Reports",
+    ("advice/plan.py", "server/keeper_report.py"): "findings, missing",
     ("manager/stall_status.py", "manager/proxies.py"): "NOT_POLLED",
     ("manager/stall_status.py", "manager/view.py"): "View",
     ("manager/write_stall.py", "manager/config.py"): "ClusterConfig",
@@ -189,6 +190,7 @@ MAY_SLEEP = {
     ("plugins/module_utils/drain/primary.py", "_end_sessions"): "transactions to advance",
     ("plugins/module_utils/keeper/drain_replica.py", "_run"): "the load balancers' health checks",
     ("plugins/module_utils/failover/effects.py", "pause"): "a keeper's reply",
+    ("plugins/module_utils/keeper/freed_space.py", "check"): "the signalled threads to retry their writes",
     ("plugins/module_utils/keeper/heartbeat.py", "run"): "the next poll of the local server",
     ("plugins/module_utils/server/deadline.py", "__init__"): "anything: use Deadline",
     ("plugins/module_utils/backup/repository_reader.py", "read_after_transfer"): "the ownership transfer",

@@ -29,6 +29,7 @@ MAX_LAG_S = 60.0
 STATUS_TIMEOUT_S = 15.0
 """The archiver writes its status about once a second. After this many seconds without one, it counts as down."""
 SILENT = "silent"
+_TAKE_BACKUP = "Take a full backup now"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,6 +56,10 @@ class PitrWindow:
     until: Optional[float] = None
     why: str = ""
     mend: str = ""
+
+    @property
+    def needs_backup(self) -> bool:
+        return self.mend.startswith(_TAKE_BACKUP)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -284,7 +289,7 @@ def _pitr_window(
     but the only remedy for that is to wait.
     """
     if first is None:
-        return PitrWindow(days, BROKEN, why="there is no restorable full backup", mend="Take a full backup now.")
+        return PitrWindow(days, BROKEN, why="there is no restorable full backup", mend=f"{_TAKE_BACKUP}.")
     length = days * DAY
     ends = [(now if gap.end is None else gap.end) + length for gap in gaps]
     full_window_at = first + length
@@ -309,4 +314,4 @@ def _pitr_window(
         return PitrWindow(
             days, BROKEN, since, None, last.why, f"{mend} If transactions are missing by then, take a full backup now."
         )
-    return PitrWindow(days, BROKEN, since, None, last.why, "Take a full backup now: PITR is possible again from it.")
+    return PitrWindow(days, BROKEN, since, None, last.why, f"{_TAKE_BACKUP}: PITR is possible again from it.")

@@ -5,10 +5,12 @@ from __future__ import annotations
 
 import contextlib
 import subprocess
+import time
 from typing import Any, Callable
 
 from ..errors import HaError
 from . import jobs, repository_reader
+from .catalogue import catalogue
 from .repository import Repository
 
 PROGRESS_DIRECTORY = "/run/lossless-mysql-ha-jobs"
@@ -18,6 +20,12 @@ _POLL_INTERVAL = 1.0
 
 def unit_of(kind: str, name: str) -> str:
     return f"lossless-mysql-ha-{_TEMPLATES[kind]}@{name.replace('/', '-')}.service"
+
+
+def needs_backup(directory: str) -> bool:
+    """Return whether PITR to the present is possible again only after a full backup."""
+    contents = repository_reader.read_after_transfer(Repository(directory, ""))
+    return catalogue(contents, 1, time.time()).promise.needs_backup
 
 
 def run(directory: str, kind: str, name: str, report_progress: Callable[[str], None]) -> dict[str, Any]:

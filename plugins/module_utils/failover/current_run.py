@@ -138,6 +138,8 @@ class Run:
         self.journal = journal
         self.report = Report(journal.run_id, request.mode)
         self.frozen: list[str] = []
+        self.lease_ends = 0.0
+        """By ``effects.clock``, when no client can read from the old primary any more."""
         self.carried: Optional[CarriedSemiSyncState] = None
         self.repointed: Optional[Sequence[str]] = None
         self._former_sources: dict[str, tuple[ServerState, Member]] = {}

@@ -20,7 +20,7 @@ from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
 from ..topology.semi_sync_report import SemiSyncReport, evaluate_heartbeat, evaluate_primary
-from . import election, plan
+from . import dry_run, election, plan
 from .current_run import CarriedSemiSyncState, Run, require_k_replicas
 from .plan import Elected, NextTerm, Start
 from .report import Report
@@ -44,6 +44,8 @@ def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
         committed = GtidSet.parse(run.request.committed) | primary.executed
         run.request = dataclasses.replace(run.request, committed=str(committed))
     frozen = _stop_receivers(run, start)
+    if run.request.lease_wait and plan.may_hold_lease(start, observation, run.request.lease_wait):
+        run.lease_ends = run.effects.clock() + run.request.lease_wait
     partly_promoted = next((s for s in frozen.states.values() if s.writable), None)
     frozen = _leave_out_diverged(run, start, plan.without_waiting_commits(frozen, partly_promoted))
     elected = _elect_and_apply(run, start, frozen)
@@ -211,12 +213,7 @@ def _fetch(run: Run, start: Start, state: ServerState, source: Member, gtids: Gt
 
 
 def _find_errant_gtids(run: Run, start: Start, observation: Observation) -> dict[str, GtidSet]:
-    found = {}
-    for server in plan.stopped_replicas(start, observation):
-        errant_gtids = verdicts.errant(server, observation, None, start.old_primary_uuid)
-        # A partly promoted server's own transactions are its membership record and events. They are not errant.
-        if errant_gtids and not server.writable:
-            found[server.name] = errant_gtids
+    found = dry_run.find_errant(start, observation)
     run.report.errant.update({name: str(gtids) for name, gtids in found.items()})
     return found
 
@@ -255,7 +252,7 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
 
 def _semi_sync_state(run: Run, start: Start, elected: ServerState, held: Sequence[ServerState]) -> SemiSyncReport:
     """Return the old primary's semi-sync state: from its heartbeat, from an earlier run, or from the server itself."""
-    unobserved = ("semi_sync_unobserved",)
+    unobserved = (dry_run.UNOBSERVED,)
     report = evaluate_heartbeat(start.term, elected, held)
     if report.reasons == unobserved and run.carried:
         report = run.carried.if_applicable(start, elected) or report
@@ -359,6 +356,11 @@ def finish_promotion(
         with run.phase("fence"):
             run.effects.keep_locks()
             _fence(run, start.old_primary)
+    if run.lease_ends > run.effects.clock():
+        with run.phase("lease"):
+            while (left := run.lease_ends - run.effects.clock()) > 0:
+                run.effects.keep_locks()
+                run.effects.wait(min(left, 1.0))
     run.begin_term(elected.name, row)
     return run.verify(elected.name, row)
 
@@ -375,6 +377,7 @@ def _fence(run: Run, old_primary: str) -> None:
     except HaError as error:
         run.report.notes.append(f"cannot fence {old_primary}: {error.message}")
     else:
+        run.lease_ends = 0.0
         if left:
             accounts = ", ".join(left)
             run.report.notes.append(f"{old_primary} is fenced, but the sessions of {accounts} could not be killed")

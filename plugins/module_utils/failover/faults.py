@@ -19,6 +19,7 @@ PHASES = (
     "acknowledgers",
     "arm",
     "fence",
+    "lease",
     "open",
     "term",
     "demote",

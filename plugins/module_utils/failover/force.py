@@ -20,15 +20,13 @@ from ..server import event_states
 from ..server.deadline import Deadline
 from ..topology import diagnose, durability, standby
 from ..topology.observe import Members
-from .plan import Request
+from .plan import LONGEST_NET_TIMEOUT, Request
 from .report import Report
 from .target import Target
 
 STANDBY, LAST_SERVER = "promote_standby", "last_server"
 _WITHIN = 15.0
 _LOGIN_WITHIN = 2.0
-_RECEIVERS_NOTICE = 8.0
-"""The longest replica_net_timeout: for so many seconds, a receiver may appear connected to a source that is lost."""
 
 
 def promote(
@@ -90,7 +88,7 @@ def _order(city: str, request: Request, target: Target) -> forced.Order:
 
 
 def _converge(order: forced.Order, target: Target, k: int, timeout: float, check_only: bool) -> Convergence:
-    decide, patience = functools.partial(forced.next_step, order), Deadline(_RECEIVERS_NOTICE)
+    decide, patience = functools.partial(forced.next_step, order), Deadline(LONGEST_NET_TIMEOUT)
     run = functools.partial(target.converge, decide, target.desired(k=k), timeout, check_only=check_only)
     for _poll in patience.polls(0.2):
         try:

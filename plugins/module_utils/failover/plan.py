@@ -65,6 +65,8 @@ class Request:
     * ``replace_primary``: the primary to replace although it is alive. If another server serves as the primary by now,
       nothing is done. A switchover then assumes that the primary's clients are cut off.
     * ``unfit``: members that could not serve clients now. They are elected only if no other can be.
+    * ``lease_wait``: how long the old primary may keep its clients once the receivers have stopped. The manager's own
+      failovers have waited that long before they begin.
     """
 
     mode: str
@@ -87,6 +89,7 @@ class Request:
     unfit: tuple[str, ...] = ()
     long_writers: str = REFUSE_FOR_WRITERS
     warm_up_timeout: float = 30.0
+    lease_wait: float = 0.0
 
     def replaces(self, primary: Optional[str]) -> bool:
         """Return whether this primary is to be replaced whatever its state."""
@@ -634,6 +637,25 @@ def _not_partitioned(start: Start, still_receiving: Sequence[str]) -> Refusal:
             k=start.term.k,
         )
     )
+
+
+LONGEST_NET_TIMEOUT = 8.0
+"""For so many seconds, a receiver may appear connected to a source that is lost."""
+
+
+def may_hold_lease(start: Start, observation: Observation, lease_wait: float) -> bool:
+    """Return whether clients may still be reading from the old primary when the receivers stop."""
+    if verdicts.connected_replicas(observation, start.old_primary_uuid):
+        return True
+    answer = observation.answers.get(start.old_primary)
+    if isinstance(answer, NoAnswer) and answer.kind == REFUSED:
+        return False
+    silences = (
+        state.clock - max(state.receiver.last_heartbeat_at, state.receiver.last_queued_at)
+        for state in observation.states.values()
+        if state.receiver
+    )
+    return min(silences, default=0.0) < lease_wait + LONGEST_NET_TIMEOUT
 
 
 def quiet_window(start: Start, observation: Observation) -> float:

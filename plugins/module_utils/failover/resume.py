@@ -20,7 +20,7 @@ from ..topology.diagnose import Diagnosis
 from ..topology.lineage import first_term_of_timeline
 from . import emergency, plan, switchover
 from .current_run import CATCH_UP, CarriedSemiSyncState, Run
-from .plan import EMERGENCY, PLANNED, Elected, Start
+from .plan import EMERGENCY, PLANNED, Elected, Start, registered_names
 from .report import Report
 
 
@@ -121,7 +121,9 @@ def _roll_back(run: Run, unfinished: InterruptedRun, observation: Observation) -
         observation, diagnosis = _lock_and_poll(run, start.acknowledgers, observation)
         old = observation.states.get(start.old_primary)
         if old and diagnosis.term and diagnosis.term.revision == start.term.revision:
-            ahead = [s for n, s in observation.states.items() if n in switch["ahead"]]
+            # A server that has been reinstalled since is not registered, and must not acknowledge.
+            registered = registered_names(start.term, observation)
+            ahead = [s for n, s in observation.states.items() if n in switch["ahead"] and n in registered]
             switchover.undo_interrupted(run, start, old, ahead)
     else:
         observation, diagnosis = _lock_and_poll(run, unfinished.stopped_receivers(), observation)
@@ -329,6 +331,9 @@ def _continue_promotion(
         start = dataclasses.replace(start, cut=True)  # so that it is fenced
     with_old = start.mode == PLANNED or start.old_primary in promotion.registered
     names = (*start.acknowledgers, start.old_primary) if with_old else start.acknowledgers
+    if sum(name in observation.states for name in names) <= start.term.k:
+        # Too few of them are left, but a semi-sync replica that was down then may be back.
+        names = (*names, *plan.registered_names(start.term, observation))
     candidates = {n: s for n, s in plan.without_waiting_commits(observation, state).states.items() if n in names}
     followers = [
         s

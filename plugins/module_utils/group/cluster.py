@@ -10,8 +10,8 @@ from typing import Sequence
 from ..server.pool import Pool
 from ..server.session import Login, Session
 from ..server.state import Member
-from . import read, status
-from .state import Node
+from . import read
+from .state import Node, Snapshot
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,8 +37,8 @@ class Cluster:
         return contextlib.closing(read.pool(self.members, self.login, connect_within=self.connect_within))
 
 
-def read_status(cluster: Cluster, *, within: float) -> status.Status:
-    """Read the cluster's status without changing anything."""
+def read_snapshot(cluster: Cluster, *, within: float) -> Snapshot:
+    """Read what the cluster's status needs, without changing anything."""
 
     def more(session: Session, node: Node) -> Node:
         if node.has_quorum:
@@ -46,4 +46,4 @@ def read_status(cluster: Cluster, *, within: float) -> status.Status:
         return read.with_tables(session, node) if node.primary else node
 
     with cluster.pool() as pool:
-        return status.judge(read.snapshot(pool, cluster.name, within=within, more=more))
+        return read.snapshot(pool, cluster.name, within=within, more=more)

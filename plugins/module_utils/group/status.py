@@ -10,7 +10,7 @@ from ..gtid import EMPTY
 from ..server import stand_in
 from ..server.unfit_tables import listed
 from ..units import format_duration
-from . import health, preflight, stall
+from . import health, preflight
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, UNREACHABLE, Node, Peer, Snapshot, address
 
 OK, OK_PARTIAL = "OK", "OK_PARTIAL"
@@ -221,76 +221,6 @@ def _write_errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
         yield from node.report.host.warnings if node.report.host else ()
     elif node.active and any(each.report for each in snapshot.nodes.values()):
         yield "its group service is not running"
-
-
-def next_step(status: Status, snapshot: Snapshot) -> str:
-    """Return what an operator should do, starting with whatever restores writes."""
-    nodes = [each.node for each in status.rows if each.node]
-    down = ", ".join(each.name for each in status.rows if each.name in snapshot.silent)
-    full = ", ".join(f"{each.name} ({each.disk_full})" for each in nodes if each.disk_full)
-    primary = status.primary.node if status.primary else None
-    found = []
-    if status.state == SPLIT_BRAIN:
-        return "Stop the applications, and compare the rows of both sides."
-    if full:
-        found.append(f"Free disk space on {full}. A member that has left then rejoins by itself.")
-    elif primary and health.applies_backlog(primary, snapshot):
-        found.append(
-            f"Wait for {primary.name} to apply its backlog, and do not restart it. If the backlog does not shrink,"
-            " end the session that blocks its applier (SHOW PROCESSLIST)."
-        )
-    elif primary and primary.server.offline_mode and len(primary.view) == 1 and len(nodes) > 1:
-        found.append(
-            f"{primary.name} admits applications once a second member has joined: fix the errors of the others."
-            f" To serve with only one copy, run on {primary.name}: SET GLOBAL offline_mode = OFF."
-        )
-    elif primary and status.state == NOT_WRITABLE and not health.admits_writes(primary):
-        found.append(
-            f"Find out who set offline_mode or super_read_only on {primary.name}. Then run there:"
-            " SET GLOBAL read_only = OFF, GLOBAL offline_mode = OFF."
-        )
-    elif advice := _advice_for_clients(status, snapshot):
-        found.append(advice)
-    if down and not (found and status.primary and down == status.primary.name):
-        found.append(f"Start mysqld on {down}, or restore the network. Recovery is then automatic.")
-    if idle := ", ".join(each.name for each in nodes if not each.report):
-        found.append(f"Start lossless-mysql-ha-group on {idle}; the playbook lossless.mysql_ha.site installs it.")
-    if lagging := ", ".join(each.name for each in status.rows if each.lag > health.LAGGING and not found):
-        found.append(f"Check {lagging} for a lock or a long transaction that blocks the applier.")
-    if failed := ",".join(each.name for each in nodes if each.applier_failed and not (each.active or each.disk_full)):
-        found.append(
-            f"Read the applier error of {failed}. If the data differ and may be overwritten by a clone, run the"
-            f" playbook lossless.mysql_ha.recover_cluster with -e mysql_ha_expendable={failed}."
-        )
-    if not found and any(each.state != ONLINE for each in status.rows):
-        found.append(
-            "Members rejoin by themselves. If one stays out, run the playbook lossless.mysql_ha.recover_cluster."
-        )
-    return " ".join(found)
-
-
-def _advice_for_clients(status: Status, snapshot: Snapshot) -> str:
-    """Return the one step that lets clients connect and commit again, or ""."""
-    primary = status.primary.node if status.primary else None
-    nodes = snapshot.nodes.values()
-    if any(map(health.is_unregistered, nodes)):
-        return "Run the playbook lossless.mysql_ha.site: it writes the metadata again, and bootstraps the Routers."
-    if primary and primary.trouble and primary.trouble.next_step:
-        return primary.trouble.next_step
-    stalled = primary and status.state == NOT_WRITABLE and health.commits(primary) is False
-    if primary and stalled and not primary.heartbeats:
-        return "Wait for the group service to create its heartbeat table."
-    if primary and stalled and primary.mode != MULTI_PRIMARY and stall.candidates(primary, snapshot):
-        return stall.fail_over(primary.name)
-    if hung := ", ".join(f"{each.name} ({each.disk_stalled})" for each in nodes if each.disk_stalled):
-        return f"Repair the storage of {hung}. A member that has left then rejoins by itself."
-    if primary and stalled:
-        return f"No other member can take over. To see what commits wait for, run on {primary.name}: SHOW PROCESSLIST."
-    if full := ", ".join(each.name for each in nodes if each.connections_full):
-        return f"To see which clients hold the connections, run on {full}: SELECT * FROM performance_schema.accounts."
-    ages = [each.server.clock - each.heartbeats[-1].written_at for each in nodes if each.has_quorum and each.heartbeats]
-    mute = not primary and min(ages, default=0) > health.LAGGING
-    return stall.fail_over(status.primary.name) if status.primary and mute else ""
 
 
 def as_shell(status: Status) -> dict[str, Any]:

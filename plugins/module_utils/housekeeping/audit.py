@@ -16,7 +16,7 @@ from ..server.session import Session
 from ..server.state import Fitness, HostReport
 from ..server.table_list import read_tables
 from ..server.unfit_tables import table_findings
-from . import config, conntrack, facts, findings, integrity_report, rebuilds
+from . import config, conntrack, facts, findings, integrity_report, rebuilds, rejoin_activity
 from .config import WITHIN, Config
 from .findings import Finding
 from .inspection_trigger import InspectionTrigger
@@ -27,7 +27,8 @@ _TABLES_WITHIN, _TABLES_SHARE = 300.0, 0.02
 """Listing very many tables is slow, and gets at most this share of the time."""
 _READER_AWAY = 60.0
 """Seconds for which a binlog reader that has disconnected is expected back."""
-_ROLE = "SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, NOT @@GLOBAL.read_only AS writable"
+_ROLE = """SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, NOT @@GLOBAL.read_only AS writable,
+    EXISTS (SELECT 1 FROM performance_schema.replication_connection_status WHERE SERVICE_STATE = 'ON') AS receives"""
 
 
 class Audit:
@@ -53,6 +54,7 @@ class Audit:
         self._unreadable: Sequence[str] = ()
         self._of_encryption: Sequence[Finding] = ()
         self._of_primary: Sequence[Finding] = ()
+        self._outdated_activity: Optional[rejoin_activity.Activity] = None
         self._inspection = InspectionTrigger()
         self.settings: Optional[Config] = None
         self.readers: Sequence[str] = ()
@@ -125,9 +127,18 @@ class Audit:
             found.append(findings.of_compression(self.readers))
         warnings = tuple(f"{text} [{code}]" for code, text in found if code not in settings.ignore)
         free = min((round(each.free_share, 3) for each in self._disks), default=None)
+        rejoin = self._rejoin_activity(now, has_joined=bool(role["writable"] or role.get("receives")))
         self.report = HostReport(
-            warnings, fitness, self._certificates, free, tracked, integrity.checked_at, awaits_rebuild
+            warnings, fitness, self._certificates, free, tracked, integrity.checked_at, awaits_rebuild, *rejoin
         )
+
+    def _rejoin_activity(self, now: float, *, has_joined: bool) -> tuple[str, float, str]:
+        activity = rejoin_activity.read()
+        if activity and has_joined and activity.state == rejoin_activity.GAVE_UP:
+            self._outdated_activity = activity
+        if activity is None or activity == self._outdated_activity:
+            return "", 0.0, ""
+        return activity.describe(now, rejoin_activity.is_alive(activity))
 
     def _poll_primary(self, session: Session, settings: Config, now: float) -> None:
         differing_tables.forget_dropped(session, within=WITHIN)

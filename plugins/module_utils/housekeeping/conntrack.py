@@ -27,7 +27,7 @@ def usage(directory: Path = DIRECTORY) -> Optional[float]:
 
 
 def timeout_warnings(directory: Path = DIRECTORY) -> Iterator[str]:
-    """Warn if an entry can expire before mysqld's TCP keepalive renews it. mysqld's next reply would reach no client."""
+    """Warn if an entry can expire before mysqld's TCP keepalive renews it. The next reply would reach no client."""
     with contextlib.suppress(FileNotFoundError):
         timeout = int((directory / "nf_conntrack_tcp_timeout_established").read_text("ascii"))
         keepalive = int((directory.parent / "ipv4" / "tcp_keepalive_time").read_text("ascii"))

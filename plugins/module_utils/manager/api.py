@@ -27,10 +27,10 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                       None), large_transaction (the transaction that blocks all commits, or ""),
                       unreachable [sentence] (closed, because clients do not get to the primary),
                       stall: None, or {kind (commit|routing|connections|proxies|crawl), cause, since, held_by (the
-                      evidence against a move, or ""), limit_s (None if moves are off), next_step}}
+                      evidence against a move, or ""), limit_s (None if moves are off)}}
         failover     whether a failover would succeed if the primary failed now: {possible (None: not known yet),
                       obstacles [sentence], held_by [sentence] (why it would not be automatic),
-                      risks [sentence] (problems that do not block it), next_step (for the obstacles, or ""),
+                      risks [sentence] (problems that do not block it),
                       looked_at (time of the last full check, or None),
                       expected_s (the write outage after a crash), backlog_s (the backlog's part of that),
                       max_lag_s (the limit for backlog_s; None if it is off), exceeded_since}
@@ -54,7 +54,7 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
                       applies_nothing_s (for how long it has been receiving without applying, or None),
                       loose_since (since when it has been reachable but not connected to the primary),
                       returning (an old primary or a new member that is yet to be registered as a semi-sync replica),
-                      doing (a running clone or consistency check, or "")}}
+                      doing (what its host's services are doing, or why they have given up, or "")}}
         backups      None if no backup host is configured, or {asked_at, known_at (when the catalogue was received),
                      trouble (why the last request failed, or ""), catalogue (the backup host's response: ``as_json``
                      of ``backup/catalogue.py``; None: none yet)}
@@ -64,17 +64,19 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``, 
         standby       None, or {city, members, rpo_s (None if unknown), moving (both cities acknowledge)}
         withdrawn_proofs  [{member, server_uuid, old_term, run_id, gtids, archive, evidence, given_up, message,
                      next_step, at}] failovers that lost acknowledged transactions, until an operator gives those up
+        advice       None until it is known, or {text, outage, steps [{action, why, instruction, members, variables,
+                     cost, unit, automatic, command, text}], otherwise (a step, or None)}: see ``advice/steps.py``
         last_recovery   an entry of recoveries(), or None; a member operation appears only while it runs
         updated_at }}
 
 An InnoDB Cluster has the keys that apply to it, plus ``group`` {status (as MySQL Shell reports it), tolerates (the
-member failures it can still tolerate), heartbeat (the newest sequence number), next_step, shell (all of
+member failures it can still tolerate), heartbeat (the newest sequence number), shell (all of
 ``cluster.status()``)}; each member has ``group_state`` and ``disk_full``. Its elections are recoveries that also have
 ``{election: true, new_primary_uuid}``, and no ``term`` or ``zero_loss``.
 
 ``recoveries()``: newest first::
 
-    {id, cluster, at, ended_at, trigger (automatic|switchover|failover|maintenance), verdict, reasons,
+    {id, cluster, at, ended_at, trigger (automatic|switchover|failover|maintenance|forced), verdict, reasons,
      outcome (running|promoted|refused|failed|yielded|superseded|would_act|done), old_primary, new_primary, term,
      zero_loss, run_id, outage_ms, phases [{name, start_ms, duration_ms}], refusal [sentence], next_step, journal,
      hooks [{name, when, ok, message, duration_ms}], acknowledged {by, at} or None}

@@ -12,16 +12,14 @@ from __future__ import annotations
 
 import concurrent.futures
 import dataclasses
-import functools
 import random
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
 from ..refusal import Reason
-from ..server import differing_settings, host_report, keeper_report, schema, service_versions
-from ..server.state import PENDING, HostReport, Observation, WitnessTail, database_servers
+from ..server import differing_settings, host_report, keeper_report, service_versions
+from ..server.state import HostReport, WitnessTail
 from ..topology import unreplicated, witnesses
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
@@ -65,7 +63,6 @@ class FullCheck:
     * ``at``: epoch seconds. ``revision``: of the current membership record.
     * ``elected``: the replica that would be promoted. ``reasons``: why none would be.
     * ``risks``: sentences about problems that do not block a failover.
-    * ``doing``: the members with a running clone or consistency check, and its progress.
     * ``errant``: the errant transactions of each member that has any.
     * ``outages``: why clients cannot reach the primary although it commits, from its keeper's report.
     * ``tails``: what each witness stores, by the name of its member.
@@ -79,7 +76,6 @@ class FullCheck:
     elected: str = ""
     reasons: tuple[Reason, ...] = ()
     risks: tuple[str, ...] = ()
-    doing: Mapping[str, str] = dataclasses.field(default_factory=dict)
     errant: Mapping[str, str] = dataclasses.field(default_factory=dict)
     outages: tuple[str, ...] = ()
     outage_since: Optional[float] = None
@@ -107,7 +103,6 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
     try:
         observation = pool.observe(within=TIMEOUT)
         found = diagnose(observation, acknowledgement=config.acknowledgement)
-        doing = _running_tasks(pool, observation, found)
         outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=TIMEOUT), found.primary)
         versions = service_versions.warnings(pool, observation.database_servers, within=TIMEOUT)
         settings = differing_settings.warnings(pool, observation.database_servers, within=TIMEOUT)
@@ -126,7 +121,6 @@ def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck
         dry_run.elected,
         dry_run.reasons,
         all_risks,
-        doing,
         errant,
         outages,
         damage=tuple(damage),
@@ -165,35 +159,6 @@ def risks(found: Diagnosis) -> tuple[str, ...]:
             if not (drift.safety and found.verdict == LOSSLESS_UNCERTAIN)
         ]
     return tuple(sentences)
-
-
-def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) -> dict[str, str]:
-    """Return the running clone or consistency check of each member that is not semi-sync yet. Queries only if any."""
-    term = found.term
-    if term is None:
-        return {}
-    counted = {m.server_uuid for m in term.acknowledgers} | {term.primary_uuid}
-    states = observation.states
-    others = [s for s in database_servers(states.values()) if s.server_uuid not in counted]
-    doing = {}
-    if others and found.primary in states:
-        returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=TIMEOUT)) or {}
-        doing = {s.name: "is being compared with the primary" for s in others if returns.get(s.server_uuid) == PENDING}
-    for state in others:
-        session = pool.session(state.name)
-        clone = _read(functools.partial(read_progress, session, within=TIMEOUT))
-        if clone is not None and _read(functools.partial(is_recipient, session, clone, within=TIMEOUT)):
-            share = f", {100 * clone.data // clone.estimate} %" if clone.estimate else ""
-            doing[state.name] = f"is being cloned from {clone.source}{share}"
-    return doing
-
-
-def _read(ask: Callable[[], Any]) -> Any:
-    """Return the result of a query, or None if the server no longer responds."""
-    try:
-        return ask()
-    except HaError:
-        return None
 
 
 def _foreign_gtids(samples: Sequence[Sample], primary: str) -> Optional[tuple[str, str]]:
@@ -294,8 +259,6 @@ class FullChecks:
             if good or confirmed or found.unreplicated or found.damage:
                 known.found = found
                 every = config.survey_every if good else min(config.survey_every, 3 * MIN_INTERVAL)
-            elif known.found is not None:
-                known.found = dataclasses.replace(known.found, doing=found.doing)
             known.had_findings = not good
         except HaError as error:
             self._on_error(config.name, error)

@@ -9,6 +9,7 @@ import threading
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
+from ..advice.group import advise
 from ..errors import HaError
 from ..flow_control.backlog import position
 from ..group import health, notices, read, status
@@ -82,9 +83,9 @@ def entry(
             "status": found.state,
             "tolerates": found.tolerates,
             "heartbeat": sequence,
-            "next_step": status.next_step(found, snapshot),
             "shell": status.as_shell(found),
         },
+        "advice": advise(snapshot).as_result(),
         "heartbeat_age_s": health.heartbeat_age(primary) if primary else None,
         "layout": layout_options(config),
         "updated_at": now,
@@ -141,6 +142,7 @@ def explained(name: str, known: Entry) -> dict[str, Any]:
     )
     expected = known["failover"]["expected_s"] if elects else None
     rest: dict[str, Any] = {"expected_s": expected, "plan": [], "obstacles": [], "durability": []}
+    rest["advice"] = known.get("advice")
     return {"cluster": name, "verdict": known["verdict"], "reasons": known["reasons"], "would": would, **rest}
 
 

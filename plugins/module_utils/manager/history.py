@@ -20,7 +20,19 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from ..errors import HaError, defect
 from ..files import durable_file
 from ..files.durable_file import DurableFile
-from .policy import AUTOMATIC, FAILED, INTERRUPTED, MAINTENANCE, PROMOTED, REFUSED, RUNNING, WITHDRAWAL, Attempt, Pause
+from .policy import (
+    AUTOMATIC,
+    FAILED,
+    FORCED,
+    INTERRUPTED,
+    MAINTENANCE,
+    PROMOTED,
+    REFUSED,
+    RUNNING,
+    WITHDRAWAL,
+    Attempt,
+    Pause,
+)
 from .state_disk import DiskHangs, DiskQueue
 
 FILE = "history.jsonl"
@@ -309,7 +321,7 @@ class History:
                     verdict=e.get("verdict") or "",
                 )
                 for e in self._of_cluster.get(cluster, ())
-                if not e.get("election")
+                if not e.get("election") and e["trigger"] != FORCED
             )
 
     def pause_of(self, cluster: str) -> Optional[Pause]:

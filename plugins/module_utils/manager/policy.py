@@ -31,6 +31,8 @@ DONE = "done"
 AUTOMATIC, SWITCHOVER, FAILOVER, MAINTENANCE = "automatic", "switchover", "failover", "maintenance"
 """The triggers of history entries. Only automatic recoveries restrict the manager's next action."""
 
+FORCED = "forced"
+"""The trigger of an unproven promotion that a playbook has made."""
 WITHDRAWAL = "withdrawal"
 """The trigger of the entry that reports a withdrawn proof. Its outcome is ``withdrawn``."""
 

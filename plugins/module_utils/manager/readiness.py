@@ -12,6 +12,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Iterator, Mapping, Optional
 
+from ..failover.dry_run import NO_SPACE
 from ..failover.plan import TO_REMAINING
 from ..server.state import ON, TermRow
 from ..topology.durability import locks_required
@@ -46,8 +47,6 @@ WAKE_AFTER = 30.0
 mysqld restart a few; a longer outage does not resolve by itself.
 """
 
-NO_SPACE = "no disk space is left for its relay log; it resumes automatically a minute after space is freed"
-"""Only KILL ends the receiver's sleep earlier, and that can corrupt the relay log."""
 
 COMMITS_WITHIN = 10.0
 """Seconds for which application commits prove that writes are available while the heartbeat is stalled."""

@@ -13,6 +13,7 @@ import itertools
 import time
 from typing import Any, Callable, Mapping, Optional, Protocol, Sequence
 
+from ..detection import derive
 from ..errors import HaError
 from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
@@ -229,7 +230,11 @@ class Recovery:
         :raises HaError: as for ``switchover``.
         """
         request = dataclasses.replace(
-            request_for(self._config, cause), primary=to, replace_primary=cause.old_primary, stay_in_city=False
+            request_for(self._config, cause),
+            primary=to,
+            replace_primary=cause.old_primary,
+            stay_in_city=False,
+            lease_wait=derive(self._config.timing.silence + self._config.timing.confirm).lease_wait,
         )
         requested = dataclasses.replace(cause, reasons=(f"requested by {by}",))
         self._run(entry(self._config, requested, FAILOVER, RUNNING, self._wall()), [request], "", None)

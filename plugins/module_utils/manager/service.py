@@ -13,6 +13,7 @@ import signal
 import threading
 from typing import Any, Callable, Optional, Protocol, Sequence
 
+from ..advice.read import ask
 from ..errors import HaError
 from ..service_runner import argument_parser, exit_code, on_stop_signal
 from ..services.service_log import ERROR, INFO, log, write_in_background
@@ -20,6 +21,7 @@ from . import config
 from .api import Api
 from .config import Config
 from .failover_connections import FailoverConnections
+from .forced_promotions import read_promotions
 from .history import History
 from .proxies import Proxies
 from .ui import certificate, http
@@ -131,6 +133,8 @@ def run(path: str, settings: Config, serve: Serve) -> None:
             kept=FailoverConnections(),
             withdrawn=read_from_primary,
             proxies=Proxies(os.path.dirname(path)),
+            advise=ask,
+            promotions=read_promotions,
         )
         reloader = Reloader(path, settings, manager, log)
 

@@ -1,17 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The part of a cluster's status that describes a write stall: the observed cause, and one command. Pure."""
+"""The part of a cluster's status that describes a write stall: the observed cause. Pure."""
 
 from __future__ import annotations
 
-import shlex
 from typing import Any, Iterator, Optional
 
 from . import write_stall
 from .proxies import NOT_POLLED
-from .stall_symptoms import COMMIT, CONNECTIONS, DAMAGE, Symptom
 from .view import View
-
-_SESSIONS = "SELECT user, COUNT(*) FROM performance_schema.processlist GROUP BY user"
 
 
 def describe(view: View, now: float, monotonic: float) -> Optional[dict[str, Any]]:
@@ -25,25 +21,7 @@ def describe(view: View, now: float, monotonic: float) -> Optional[dict[str, Any
         "since": now - (monotonic - symptom.since),
         "held_by": view.stall.hold,
         "limit_s": write_stall.limit_of(view.config) if view.config.max_write_stall else None,
-        "next_step": _next_step(view, symptom),
     }
-
-
-def _next_step(view: View, symptom: Symptom) -> str:
-    primary, cluster = view.verdict.primary, shlex.quote(view.config.name)
-    if symptom.fix:
-        return f"On {primary}, run: {symptom.fix}"
-    if symptom.kind == CONNECTIONS:
-        return f"To find the account that holds the connections, run on {primary}: {_SESSIONS}"
-    if symptom.kind == DAMAGE and view.stall.hold:
-        return "No intact replica can take over. Restore the damaged tables as in docs/damage.md#if-no-copy-is-intact."
-    if symptom.excuse:
-        return f"Wait for it to finish. To abort it and replace the primary, run: mysql-ha failover {cluster}"
-    if view.stall.hold:
-        return f"No replica can take over now. For the reasons and their fixes, run: mysql-ha explain {cluster}"
-    return (
-        f"To replace the primary now, run: mysql-ha {'failover' if symptom.kind == COMMIT else 'switchover'} {cluster}"
-    )
 
 
 def risks(view: View) -> Iterator[str]:

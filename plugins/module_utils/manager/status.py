@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
+from ..advice.steps import Advice
 from ..server import host_report
 from ..server.state import Member, Observation, TermRow
 from ..topology import standby
@@ -34,6 +35,7 @@ def cluster_status(
     backups: Optional[Mapping[str, Any]] = None,
     withdrawals: Sequence[Mapping[str, Any]] = (),
     risks: Sequence[str] = (),
+    advice: Optional[Advice] = None,
 ) -> dict[str, Any]:
     """Build a cluster's entry of ``api.status()``. ``now`` (epoch) and ``monotonic`` are the same moment.
 
@@ -42,11 +44,12 @@ def cluster_status(
     :param backups: the backup host's response.
     :param withdrawals: the withdrawn proofs whose loss no operator has accepted yet.
     :param risks: the manager's own problems.
+    :param advice: that for the current state, if it is known yet.
     """
     term = view.watched.term
     acting = view.decision.action
     stuck = readiness.stuck_members(view.watched, view.verdict.primary)
-    doing = survey.doing if survey is not None else {}
+    doing = advice.activity if advice else {}
     errant = survey.errant if survey is not None else {}
     idle = readiness.stalled_appliers(view.watched, view.verdict.primary)
     return {
@@ -85,6 +88,7 @@ def cluster_status(
         "standby": _standby(view),
         "schema_damage": _schema_damage(view, survey),
         "withdrawn_proofs": list(withdrawals),
+        "advice": advice.as_result() if advice else None,
         "last_recovery": last,
         "backups": backups,
         "layout": layout_options(view.config, term),
@@ -215,7 +219,6 @@ def _failover(
         "obstacles": [*obstacles, *(reason.message for reason in found)],
         "held_by": list(after_death.reasons) if isinstance(after_death, Hold) else [],
         "risks": [*(known.risks if known is not None else ()), *risks],
-        "next_step": " ".join(dict.fromkeys(reason.next_step for reason in found)),
         "looked_at": survey.at if survey is not None else None,
         **view.estimate.as_status(view.config.max_failover_lag),
     }

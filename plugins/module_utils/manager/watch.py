@@ -20,6 +20,8 @@ import threading
 import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
+from ..advice.read import advising
+from ..advice.steps import Advice
 from ..errors import HaError
 from ..failover.interrupted import InterruptedRuns
 from ..failover.plan import PLANNED
@@ -27,7 +29,8 @@ from ..services.service_log import ERROR, INFO, WARNING
 from ..topology.lineage import first_term_of_timeline
 from ..topology.observe import Members
 from ..version import VERSION
-from . import failover_time, policy, readiness, restarts, throttle, verdict, write_stall
+from . import failover_time, forced_promotions, policy, readiness, restarts, throttle, verdict, write_stall
+from .advisor import Advisor, Ask
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
@@ -74,6 +77,7 @@ class Manager:
     ``run`` loops until ``stop``; ``reload`` applies a new configuration. Tests can replace the failover and maintenance
     functions, ``links`` and the clocks. With ``kept``, failovers run on its connections. With ``withdrawn``, it reports
     the withdrawn proofs which that function reads. With ``proxies``, it knows what the HAProxy hosts can reach.
+    With ``advise``, the status has a next step. With ``promotions``, the history has the forced promotions.
     """
 
     def __init__(
@@ -91,6 +95,8 @@ class Manager:
         backups: Optional[Backups] = None,
         withdrawn: Optional[Read] = None,
         proxies: Optional[Proxies] = None,
+        advise: Ask = lambda *_cluster: Advice(),
+        promotions: forced_promotions.ReadPromotions = lambda *_cluster: (),
         clock: Callable[[], float] = time.monotonic,
         wall: Callable[[], float] = time.time,
     ) -> None:
@@ -121,6 +127,13 @@ class Manager:
         self._surveys = FullChecks(
             lambda name, error: self._log(WARNING, f"{name}: full check failed: {error}"), ask=survey
         )
+        self._advisor = Advisor(
+            advise,
+            config.journal_directory,
+            lambda name, error: self._log(WARNING, f"{name}: no advice: {error}"),
+            clock,
+        )
+        self._promotions = promotions
         self._backups = backups or Backups(lambda name, why: self._log(WARNING, f"{name}: backups: {why}"))
         self._groups = Groups(history, self._submit_hooks, lambda line: self._log(WARNING, line))
         self._repairs = Repairs(
@@ -205,6 +218,7 @@ class Manager:
         self._hooks.shutdown(wait=True)
         self._journals.shutdown(wait=True)
         self._surveys.close()
+        self._advisor.close()
         self._repairs.close()
         self._backups.close()
         if self._proxies:
@@ -222,6 +236,7 @@ class Manager:
             self._links.set(name, ())
             self._log(INFO, f"{name}: no longer monitored")
             self._surveys.forget(name)
+            self._advisor.forget(name)
             self._backups.forget(name)
             if self._proxies:
                 self._proxies.forget(name)
@@ -298,6 +313,7 @@ class Manager:
         cluster.restarts = restarts.update(cluster.restarts, watched.term, tick.answers, found.primary, now)
         decision = self._decide(cluster, found, watched, now)
         self._publish(cluster, watched, found, decision, stall, now)
+        self._look_closer(cluster, decision)
         if found.poll_again is not None:
             self._schedule_poll(cluster, ended.asked_at + found.poll_again)
         # A partitioned manager must not act, and resuming can wait.
@@ -315,6 +331,28 @@ class Manager:
                 query.add_done_callback(self._on_task_done)
             if self._kept and not self._claims.holds(config.name) and not self._config.dry_run:
                 self._kept.tick(config, [name for name, answer in tick.answers.items() if isinstance(answer, Sample)])
+
+    def _look_closer(self, cluster: WatchedCluster, decision: policy.Decision) -> None:
+        """Start the queries for what the polls do not show: the next step, and a forced promotion."""
+        name, view, term = cluster.config.name, cluster.view, cluster.view.watched.term
+        self._advisor.tick(
+            view,
+            self._surveys.of(name),
+            has_withdrawals=bool(self._history.open_withdrawals(name)),
+            is_acting=isinstance(decision, Act) or self._claims.holds(name),
+        )
+        # The polls do not read whether a term is proven.
+        if term and term.term != cluster.recorded_term and view.outlook.writes in (readiness.OPEN, readiness.UNSAFE):
+            cluster.recorded_term = term.term
+            self._operations.submit(self._record_forced, cluster).add_done_callback(self._on_task_done)
+
+    def _record_forced(self, cluster: WatchedCluster) -> None:
+        try:
+            found = self._promotions(cluster.config, cluster.view.verdict.primary)
+        except HaError:
+            cluster.recorded_term = 0
+        else:
+            forced_promotions.record(self._history, cluster.config, found)
 
     def _assess_stall(
         self, cluster: WatchedCluster, watched: ClusterState, found: Verdict, now: float
@@ -608,6 +646,7 @@ class Manager:
             backups=known.as_json() if known is not None else None,
             withdrawals=self._history.open_withdrawals(name),
             risks=self._history.problems(),
+            advice=self._advisor.of(name),
         )
 
     def throttle(self, cluster: str) -> Mapping[str, Any]:
@@ -661,7 +700,8 @@ class Manager:
         with self._exclusive(known, self._claims.recoveries, urgent=urgent) as cause:
             self._log(WARNING, f"{cluster}: {what}")
             try:
-                yield recovery, cause
+                with advising(lambda: self._advisor.ask_now(known.view)):
+                    yield recovery, cause
             finally:
                 self._submit_hooks(recovery)
 
@@ -718,4 +758,5 @@ class Manager:
             observation = pool.observe(within=EXPLAIN_SECONDS)
         finally:
             pool.close()
-        return explain(known.view, observation, self._current_holds(known, self._wall()))
+        found = explain(known.view, observation, self._current_holds(known, self._wall()))
+        return {**found, "advice": self._advisor.ask_now(known.view).as_result()}

@@ -29,6 +29,8 @@ class WatchedCluster:
         self.commits = False
         """Its primary is healthy, though clients may not reach it."""
         self.stall_ended: Optional[tuple[int, float]] = None
+        self.recorded_term = 0
+        """The unproven term that the history has, or is being added to it."""
         self.restarts = restarts.Restarts()
         self.resume: Optional[Mapping[str, Any]] = None
         self.journals_at = -math.inf

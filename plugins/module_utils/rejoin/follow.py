@@ -23,6 +23,7 @@ candidate.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import os
@@ -30,10 +31,11 @@ import socket
 import time
 from typing import Callable, Optional, Sequence
 
+from ..binlog import archive
 from ..clone.facts import is_recipient, read_progress
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from ..housekeeping import integrity_report, rebuilds
+from ..housekeeping import integrity_report, rebuilds, rejoin_activity
 from ..housekeeping.anonymous import mark_local_server
 from ..replication import receivers, repoint
 from ..server.accounts import replication_user
@@ -41,7 +43,7 @@ from ..server.executed import read_executed
 from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
-from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Fitness, Rejoin, ServerState
+from ..server.state import DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, VERIFIED, Fitness, Rejoin, ServerState
 from ..service_runner import EXIT_CONFIG, argument_parser
 from ..services.fault_points import reach
 from ..services.service_log import stdout_log
@@ -128,7 +130,7 @@ class RejoinService:
             outcome = self._cloner(found).resume(attempt, state, just_cloned)
             if outcome != self_clone.ENDED:
                 return EXIT_AGAIN if outcome == self_clone.UNDER_WAY else 0
-        elif just_cloned and not _missed_failover(state, found) and not relay_discard.is_needed(state):
+        elif just_cloned and _awaits_its_run(state, found):
             self._log("this server was just cloned: the run that cloned it will start replication")
             return 0
         pending = self._pending(state)
@@ -159,17 +161,29 @@ class RejoinService:
         pending = self._pending(state)
         return self._clone_if_due(again) if pending is None or self._verify(pending, again) else EXIT_AGAIN
 
+    def has_given_up(self) -> bool:
+        """Return whether ``run`` has left the server idle, and no other run is setting it up after a clone."""
+        state = read_state(self._session, within=STATEMENT_WITHIN)
+        is_idle = not state.writable and (state.receiver is None or state.receiver.state == OFF)
+        return is_idle and not _just_cloned(self._session, state, self._settings.paths.data_directory)
+
     def _clone_if_due(self, found: Replica) -> int:
         return EXIT_AGAIN if self._clone and self._cloner(found).start(self._clone) == self_clone.UNDER_WAY else 0
 
     def _clone_rewound(self, pending: record.Record, found: Replica) -> str:
         """Schedule the clone of a rewound server that cannot be verified. Return what happens next, for the log."""
+        self._add_rows(pending)
         state = read_state(self._session, within=STATEMENT_WITHIN)
         if self._settings.clone is None or not self_clone.is_allowed(state, EMPTY, found):
             return self._clone_hint
         self._stop_replication()
         self._clone = self_clone.Attempt(state.server_uuid, pending.gtids, pending.archive)
         return "It is cloned automatically"
+
+    def _add_rows(self, pending: record.Record) -> None:
+        """Decode what the rewind has archived, if it left that for now. The comparison reports a bad archive."""
+        with contextlib.suppress(HaError):
+            archive.add_rows(pending.archive)
 
     def _stop_replication(self) -> None:
         repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
@@ -335,6 +349,7 @@ class RejoinService:
         Runs without the lock: it may be slow, and nothing depends on this server yet.
         """
         reach("verify:before")
+        self._add_rows(pending)
         primary = found.primary
         primary_session = self._peers.session(primary.name)
         repoint.wait_executed(self._session, _executed(primary_session), within=STATEMENT_WITHIN, stall=STALLED_AFTER)
@@ -369,9 +384,10 @@ class RejoinService:
         announce(row, self._peers.member(primary.name), self._settings.keeper, within=STATEMENT_WITHIN)
 
 
-def _missed_failover(state: ServerState, found: Replica) -> bool:
-    """Return whether the server still replicates in an older term, so that no run is setting it up after a clone."""
-    return self_clone.is_replicating(state) and state.term is not None and state.term.term < found.term.term
+def _awaits_its_run(state: ServerState, found: Replica) -> bool:
+    """Return whether the run that has just cloned the server sets it up. None does that if it is out of service."""
+    missed_failover = self_clone.is_replicating(state) and state.term is not None and state.term.term < found.term.term
+    return not (missed_failover or relay_discard.is_needed(state) or found.term.is_out_for_rebuild(state.server_uuid))
 
 
 def _already_replicating(state: ServerState, primary_uuid: str, acknowledge: bool) -> bool:
@@ -449,15 +465,27 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     except HaError as error:
         _log(str(error))
         return EXIT_CONFIG
-    service = RejoinService(loaded, _log, now=time.time, host=socket.gethostname())
-    try:
-        mark_local_server(_log)
-        return service.run()
-    except HaError as error:
-        _log(str(error))
-        return EXIT_AGAIN
-    finally:
-        service.close()
+    return _run_reported(loaded, rejoin_activity.Reporter(time.monotonic()))
+
+
+def _run_reported(settings: Config, reporter: rejoin_activity.Reporter) -> int:
+    def log(line: str) -> None:
+        _log(line)
+        reporter.report(rejoin_activity.RUNNING, time.monotonic(), line)
+
+    with contextlib.closing(RejoinService(settings, log, now=time.time, host=socket.gethostname())) as service:
+        try:
+            mark_local_server(log)
+            status = service.run()
+            has_given_up = not status and service.has_given_up()
+        except HaError as error:
+            log(str(error))
+            status, has_given_up = EXIT_AGAIN, False
+    if status or has_given_up:
+        reporter.report(rejoin_activity.RETRYING if status else rejoin_activity.GAVE_UP, time.monotonic())
+    else:
+        reporter.succeed()
+    return status
 
 
 if __name__ == "__main__":

@@ -39,7 +39,7 @@ from ..binlog.archive import server_uuid
 from ..errors import HaError
 from ..refusal import Refusal
 from ..server import socket_lock
-from ..server.state import PENDING, Member, Observation, Rejoin
+from ..server.state import PENDING, WAITS_FOR_SPACE, Member, Observation, Rejoin
 from ..service_runner import argument_parser
 from ..services.fault_points import reach
 from ..services.service_log import stdout_log
@@ -47,6 +47,7 @@ from ..topology.observe import Members
 from . import announce as rejoin_table
 from . import config, disk_space, peers, record, relay_check, rewind, stopped_server, torn_binlog, torn_group_log
 from .config import Config
+from .gate_progress import Progress
 from .plan import NewPrimary, NothingToRewind, Rewind, RewindPlan
 from .verdict import Replica, StillPrimary, Unknown
 from .withdraw import ProofCheck
@@ -179,17 +180,25 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         loaded = config.load(options.config)
         _remove_stale_socket_lock(loaded.socket, _log)
-        disk_space.wait(dict.fromkeys((loaded.paths.data_directory, os.path.dirname(loaded.paths.index))), _log)
-        try:
-            if os.path.exists(config.GROUP_CONFIG_PATH):
-                torn_group_log.truncate_torn_tail(loaded, _log)
-            else:
-                relay_check.check_relay_logs(loaded, _log, now=time.time())
-        finally:
-            _check_binlog(loaded)
+        with Progress(next(each for each in loaded.members if each.name == loaded.name)) as progress:
+            _check_logs(loaded, progress)
     except HaError as error:
         _log(f"{error}; starting mysqld anyway, read-only")
     return 0
+
+
+def _check_logs(settings: Config, progress: Progress) -> None:
+    progress.phase = WAITS_FOR_SPACE
+    disk_space.wait(dict.fromkeys((settings.paths.data_directory, os.path.dirname(settings.paths.index))), _log)
+    progress.phase = "reading the relay logs"
+    try:
+        if os.path.exists(config.GROUP_CONFIG_PATH):
+            torn_group_log.truncate_torn_tail(settings, _log)
+        else:
+            relay_check.check_relay_logs(settings, _log, now=time.time())
+    finally:
+        progress.phase = "comparing the binlog with the other members, and archiving what a failover has dropped"
+        _check_binlog(settings)
 
 
 def _check_binlog(settings: Config) -> None:

@@ -33,7 +33,7 @@ from ..replication.situation import DesiredState
 from ..server import schema
 from ..server.read import read_state
 from ..server.session import ConnectFailed, Login
-from ..server.state import DIFFERENT, ON, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
+from ..server.state import AUTOMATIC_REBUILD, DIFFERENT, ON, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
 from ..topology.observe import Members
 from ..topology.withdrawal import Withdrawal
 from . import archive_contents, errant, peers, record, rewind, self_clone, stopped_server
@@ -322,7 +322,8 @@ class Rejoin:
             report = self._converge(new_primary, None, frozenset({self._request.name}))
             return self._result(report, CLONE, new_primary, EMPTY, "", ())
         own = next((m for m in new_primary.term.members if m.name == self._request.name), None)
-        operation = member.REPOINT if own is not None and own.out else member.BRING_BACK
+        stays_out = own is not None and own.out not in ("", AUTOMATIC_REBUILD)
+        operation = member.REPOINT if stays_out else member.BRING_BACK
         decide = functools.partial(member.next_step, member.Request(operation, self._request.name))
         try:
             return self._result(self._converge(new_primary, decide, frozenset()), "none", new_primary, EMPTY, "", ())

@@ -57,12 +57,12 @@ def next_step(order: Order, situation: Situation, desired: DesiredState) -> Deci
         return refuse("no_candidate", f"no server can be promoted: {'; '.join(why)}", hint.strip())
     desired = dataclasses.replace(desired, acknowledgement=term.acknowledgement)
     desired = witness_plan.with_recorded_witnesses(desired, situation)
-    survivor = max(candidates, key=lambda state: _rank(state, situation, term))
+    survivor = max(candidates, key=lambda state: rank(state, situation, term))
     desired = apply_out_of_service(apply_standby(desired, survivor.name), situation)
     return _ForcedPlanner(order, term, situation, desired, survivor).decide()
 
 
-def _rank(state: ServerState, situation: Situation, term: TermRow) -> tuple[int, ...]:
+def rank(state: ServerState, situation: Situation, term: TermRow) -> tuple[int, ...]:
     """The higher the better. No step of the plan changes which server ranks first."""
     member = situation.observation.member(state.name)
     fit = member.promotable and not state.fitness.objection and state.server_uuid not in term.out_of_service
@@ -112,7 +112,7 @@ class _ForcedPlanner(Planner):
             hint = "Nothing was changed. Name the other city, or run the playbook lossless.mysql_ha.failover."
             message = f"{self.order.city} is not the standby city: the primary is {name}"
             yield make_reason("not_the_standby_city", message, hint, primary=name)
-        if self.is_primary and row.k and len(self._active()) >= row.k:
+        if self.is_primary and row.k and len(self._active()) >= row.k and self._has_quorum():
             hint = "Nothing was changed. If it is read-only, run the playbook lossless.mysql_ha.site."
             yield make_reason("primary_alive", f"{name} is the primary, and has enough semi-sync replicas", hint)
         answers = seen.by_uuid(row.primary_uuid) or (name in seen.silent and seen.silent[name].alive)
@@ -137,6 +137,12 @@ class _ForcedPlanner(Planner):
             message = f"{own.name} cannot apply its relay log: {own.applier.error}"
             hint = f"{hint} Without a donor, RESET REPLICA ALL there gives up the rest of the relay log."
             yield make_reason("applier_broken", message, hint, member=own.name)
+
+    def _has_quorum(self) -> bool:
+        """Return whether convergence could open the primary. A restarted one needs more replicas than a commit does."""
+        primary = Primary(self.primary.name, self.primary.server_uuid, "it has survived")
+        reasons = refusals.check_primary(self.situation, self.desired, primary)
+        return all(reason.code != "quorum_not_reached" for reason in reasons)
 
     def _has_unseen_source(self, state: ServerState) -> bool:
         receiver, states = state.receiver, self.situation.observation.states.values()

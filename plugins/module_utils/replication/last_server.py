@@ -13,7 +13,7 @@ from typing import Optional, Union
 
 from ..refusal import Reason, Refusal, is_operator_name
 from ..server.fitness import rebuild_command
-from ..server.state import Member, ServerState, TermRow, database_servers
+from ..server.state import Member, ServerState, TermRow, database_servers, never_acknowledged
 from ..topology import durability
 from ..topology.proof import UNPROVEN
 from . import refusals, steps
@@ -32,6 +32,20 @@ def decide(situation: Situation, desired: DesiredState) -> Union[steps.TakeOver,
     survivor = _survivor(term, left)
     if not lost or len(new) < len(lost) or survivor is None:
         return None
+    row = dataclasses.replace(
+        term,
+        revision=term.revision + 1,
+        written_at=0.0,
+        term=term.term + 1,
+        primary_uuid=survivor.server_uuid,
+        members=tuple(_replaced(m, new[m.name], situation) if m.name in new else m for m in term.members),
+        proof=UNPROVEN,
+        no_tx_base=survivor.semi_sync.no_tx,
+        reason=f"rebuilt from {survivor.name}; data loss accepted by {desired.accepted_by}"[:255],
+        inherited=str(survivor.received),
+    )
+    if never_acknowledged(row, [dataclasses.replace(s, term=row) if s is survivor else s for s in left]):
+        return None  # the other survivors would void this record; they can fail over with a lower k
     names = [name for name, state in new.items() if not state.witness]
     if not (desired.rebuild >= set(names) and desired.accepted_by and is_operator_name(desired.accepted_by)):
         reason = Reason(
@@ -48,18 +62,6 @@ def decide(situation: Situation, desired: DesiredState) -> Union[steps.TakeOver,
         return Refusal((Reason("member_is_primary", message, {"member": survivor.name}, "Name only the others."),))
     if blocked := refusals.check_not_blocked(survivor, names):
         return Refusal((blocked,))
-    row = dataclasses.replace(
-        term,
-        revision=term.revision + 1,
-        written_at=0.0,
-        term=term.term + 1,
-        primary_uuid=survivor.server_uuid,
-        members=tuple(_replaced(m, new[m.name], situation) if m.name in new else m for m in term.members),
-        proof=UNPROVEN,
-        no_tx_base=survivor.semi_sync.no_tx,
-        reason=f"rebuilt from {survivor.name}; data loss accepted by {desired.accepted_by}"[:255],
-        inherited=str(survivor.received),
-    )
     return steps.TakeOver(survivor.name, survivor.server_uuid, row)
 
 

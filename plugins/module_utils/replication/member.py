@@ -113,6 +113,8 @@ def _common_problems(
         yield make_reason(
             "acknowledgers_unknown", "there is no membership record: no semi-sync replica is registered", _CONVERGE
         )
+    if request.operation not in (TAKE_OUT, STOP):
+        yield from (r for r in refusals.check_identities(situation, desired) if request.member in r.evidence["members"])
     yield from refusals.check_primary(situation, desired, primary)
 
 

@@ -40,7 +40,11 @@ LONGEST_DELAY = 2**31 - 1
 
 def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[Primary]) -> tuple[Reason, ...]:
     """Return every reason against converging now."""
-    reasons = [*_invalid_options(situation, desired), *_unusable(situation, desired), *_identities(situation, desired)]
+    reasons = [
+        *_invalid_options(situation, desired),
+        *_unusable(situation, desired),
+        *check_identities(situation, desired),
+    ]
     reasons += witness_plan.refusals(situation, desired)
     found = list(check_primary(situation, desired, primary))
     reasons += found
@@ -191,7 +195,7 @@ def _unusable(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
             )
 
 
-def _identities(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
+def check_identities(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     states = [situation.state(m.name) for m in desired.members]
     for what in ("server_uuid", "server_id"):
         groups: dict[str, list[str]] = collections.defaultdict(list)
@@ -284,8 +288,8 @@ def _hint_for_missing_primary(silent: Optional[NoAnswer]) -> str:
     if silent is None:
         return "Fail over to a remaining member, then remove this one."
     if silent.alive:
-        return f"{silent.next_step} The primary is running, so do not fail over."
-    return "Convergence does not fail over. Run mysql_failover (mode emergency), or bring the primary back."
+        return f"{silent.next_step} If it has lost its data, run the playbook lossless.mysql_ha.repair."
+    return "Convergence does not fail over. Run the playbook lossless.mysql_ha.repair."
 
 
 def _unreachable_before_registration(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
@@ -345,7 +349,7 @@ def _primary_quorum(
         yield make_reason(
             "primary_lacks_transactions",
             f"{primary.name} lost transactions that it had sent to {', '.join(sorted(ahead))}",
-            "It lost committed transactions. Fail over to a semi-sync replica (mysql_failover, mode emergency).",
+            "It lost committed transactions. Run the playbook lossless.mysql_ha.repair, which fails over.",
             lacks=ahead,
         )
 

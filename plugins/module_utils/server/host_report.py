@@ -31,6 +31,9 @@ def from_json(values: Mapping[str, Any]) -> HostReport:
         values.get("conntrack"),
         values.get("pages_checked_at"),
         bool(values.get("awaits_rebuild")),
+        str(values.get("rejoining", "")),
+        float(values.get("rejoining_for", 0)),
+        str(values.get("gave_up", "")),
     )
 
 

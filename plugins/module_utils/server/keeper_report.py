@@ -64,18 +64,26 @@ def parse(text: str) -> Optional[tuple[Problem, ...]]:
         return None
 
 
+def missing(reports: Reports) -> list[str]:
+    """Return the members whose keeper is not running. Pure.
+
+    A missing report counts only where another member has one: keepers of earlier releases publish none.
+    """
+    names = [name for name, report in reports.items() if report is None]
+    return names if len(names) < len(reports) else []
+
+
 def findings(reports: Reports, primary: Optional[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return what keeps clients from the primary now, and the other problems, as sentences. Pure.
 
-    A missing report counts only where another member has one: keepers of earlier releases publish none. Damage is left
-    to the host report.
+    Damage is left to the host report.
     """
-    expected = any(report is not None for report in reports.values())
-    missing = (Problem("keeper_down", "its keeper is not running; run `systemctl start lossless-mysql-ha-keeper`"),)
+    stopped = missing(reports)
+    not_running = (Problem("keeper_down", "its keeper is not running; run `systemctl start lossless-mysql-ha-keeper`"),)
     outages: list[str] = []
     risks: list[str] = []
     for name, report in sorted(reports.items()):
-        problems = (missing if expected else ()) if report is None else report
+        problems = not_running if name in stopped else report or ()
         for problem in (each for each in problems if each.code not in DAMAGE_CODES):
             # The role restarts the primary's keeper last, so an older one may still run there.
             down = name == primary and problem.blocks_writes and report is not None

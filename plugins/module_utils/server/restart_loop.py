@@ -23,8 +23,9 @@ from ..errors import HaError
 from ..mysql_errors import ER
 from ..programs import commands
 from . import option_files
+from .state import IN_RESTART_LOOP
 
-MARK = "mysqld is in a restart loop"
+MARK = IN_RESTART_LOOP
 _FAILURES, _WINDOW, _ANSWER_FOR = 3, 600.0, 3.0
 _SERVER_LOST = ER.SERVER_LOST
 """Clients take this error for a server that is down, as a failover must."""
@@ -84,8 +85,12 @@ def record(path: str, cause: str, now: float) -> int:
 
 
 def answer(options: Mapping[str, str], cause: str, seconds: float) -> None:
-    """Send the cause to each client. An address that is missing or in use is left out, and may be that cause."""
-    payload = struct.pack("<BH", 0xFF, _SERVER_LOST) + f"#HY000{MARK}: {cause[: 2 * _LONGEST]}".encode()
+    answer_with(options, f"{MARK}: {cause[: 2 * _LONGEST]}", seconds)
+
+
+def answer_with(options: Mapping[str, str], message: str, seconds: float) -> None:
+    """Send an error to each client. An address that is missing or in use is left out, and may be the cause."""
+    payload = struct.pack("<BH", 0xFF, _SERVER_LOST) + f"#HY000{message}".encode()
     with contextlib.ExitStack() as stack:
         listeners = []
         with contextlib.suppress(OSError, KeyError):

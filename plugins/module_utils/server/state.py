@@ -379,6 +379,8 @@ class HostReport:
     ``certificates``: their expiry by name, in epoch seconds. ``free_disk``: the free share of its fullest file system.
     ``conntrack``: the used share of its connection tracking table. ``pages_checked_at``: when the last complete scan of
     its pages began. ``awaits_rebuild``: it is damaged, and may be rebuilt without an operator.
+    ``rejoining``: what its rejoin service is doing, after ``rejoining_for`` seconds. ``gave_up``: why that has left the
+    server without replication.
     """
 
     warnings: tuple[str, ...] = ()
@@ -388,6 +390,9 @@ class HostReport:
     conntrack: Optional[float] = None
     pages_checked_at: Optional[float] = None
     awaits_rebuild: bool = False
+    rejoining: str = ""
+    rejoining_for: float = 0.0
+    gave_up: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -594,6 +599,10 @@ NEXT_STEP: Mapping[str, str] = {
     "Otherwise see the server's error log; it may have run out of connections.",
 }
 """The hint for the operator, by kind of connection failure."""
+
+IN_RESTART_LOOP, IN_PRE_START_CHECK = "mysqld is in a restart loop", "mysqld starts after its pre-start check"
+WAITS_FOR_SPACE = "waiting for disk space"
+"""What a host answers in place of mysqld's greeting (``restart_loop.py``)."""
 
 
 @dataclasses.dataclass(frozen=True)

@@ -393,7 +393,7 @@ def _writable_primary_verdict(
         return LOSSLESS_UNCERTAIN, gaps + doubts
     risks = [f"{s.name}: {'; '.join(s.reasons) or s.verdict}" for s in servers.values() if _risky(s, term)]
     registered = {m.server_uuid for m in term.acknowledgers}
-    attached = [s for s in observation.states.values() if s.server_uuid in registered and _acknowledging(s, primary)]
+    attached = [s for s in observation.states.values() if s.server_uuid in registered and is_acknowledging(s, primary)]
     if len(attached) < term.n:
         absent = [m.name for m in term.acknowledgers if m.server_uuid not in {s.server_uuid for s in attached}]
         risks.append(f"registered semi-sync replicas that are not acknowledging: {', '.join(absent)}")
@@ -434,7 +434,7 @@ def _in_service(term: TermRow) -> frozenset[str]:
     return frozenset(m.name for m in term.members if m.server_uuid not in term.out_of_service)
 
 
-def _acknowledging(server: ServerState, primary: ServerState) -> bool:
+def is_acknowledging(server: ServerState, primary: ServerState) -> bool:
     return bool(
         server.semi_sync.replica_enabled
         and (server.semi_sync.replica_active or not server.semi_sync.by_sidecar)
@@ -482,7 +482,7 @@ def uncertain(
         for s in observation.states.values()
         if s.server_uuid not in {m.server_uuid for m in term.acknowledgers}
         and s.server_uuid != primary.server_uuid
-        and _acknowledging(s, primary)
+        and is_acknowledging(s, primary)
     ]
     if unexpected:
         doubts.append(f"unregistered servers are acknowledging: {', '.join(unexpected)}")

@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparison
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import heartbeat, run, service_report, status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster, read_status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster, read_snapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
     ABSENT,
     RECOVERED,
@@ -83,7 +83,7 @@ class Scenario:
         return {each["code"] for each in raised.value.evidence.get("reasons", [{"code": raised.value.code}])}
 
     def read_status(self):
-        return read_status(self.cluster(), within=5)
+        return status.judge(read_snapshot(self.cluster(), within=5))
 
     def until(self, state):
         ends = time.monotonic() + 60
@@ -183,7 +183,9 @@ def test_backups_and_consistency_checks_follow_the_election_and_tolerate_lag(sce
     s1, s2, s3 = scenario.servers
     s1.sql("CREATE EVENT bank.fees ON SCHEDULE EVERY 1 DAY DO DO 1")
     scenario.converge(primary="s2")
-    found = read_status(dataclasses.replace(scenario.cluster(), login=scenario.semi_sync.login), within=5)
+    found = status.judge(
+        read_snapshot(dataclasses.replace(scenario.cluster(), login=scenario.semi_sync.login), within=5)
+    )
     s2.sql("DROP EVENT bank.fees")
     assert found.reasons == ["events that are enabled on no primary do not run: bank.fees"]
     members, login = scenario.semi_sync.members(), scenario.login("reconcile")

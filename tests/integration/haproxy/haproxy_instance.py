@@ -121,7 +121,9 @@ class Member:
             status = reply.status if reply.status != 200 or path in ("/term", *self.passes) else 503
             if self.suspended and "x-haproxy-server-state:" in map(str.lower, request):
                 status = 423
-            connection.sendall(f"HTTP/1.0 {status:d} -\r\nContent-Length: {len(reply.body)}\r\n\r\n".encode() + reply.body)
+            connection.sendall(
+                f"HTTP/1.0 {status:d} -\r\nContent-Length: {len(reply.body)}\r\n\r\n".encode() + reply.body
+            )
 
     def release(self) -> None:
         self.answering.set()

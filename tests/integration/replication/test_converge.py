@@ -485,7 +485,7 @@ def test_a_dead_primary_is_not_converged(lossless: Any) -> None:
     s1.kill()
     try:
         reasons = refusal(lossless.converge)
-        assert "mysql_failover" in reasons["primary_does_not_answer"]["next_step"]
+        assert "lossless.mysql_ha.repair" in reasons["primary_does_not_answer"]["next_step"]
         assert s2.variable("super_read_only") == "ON"
     finally:
         s1.start()

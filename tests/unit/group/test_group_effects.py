@@ -9,12 +9,12 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.group import advise
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import (
     agent,
     effects,
     run,
-    status,
     steps,
     unproven_restart,
 )
@@ -117,7 +117,8 @@ def test_member_that_cannot_join_holds_up_no_other_and_opens_no_group_of_one(mon
         run.converge(cluster, DesiredState(RECOVERED), effects.ExecutionOptions(""))
     assert tried == expected
     assert "db2: join the group (postponed: db2: its applier fails)" in raised.value.evidence["done"]
-    assert "once a second member has joined" in status.next_step(status.judge(snapshot), snapshot)
+    failed = seen(snapshot.nodes["db1"], *(node(number, applier_failed=True, errors=("x",)) for number in (2, 3)))
+    assert "once a second member has joined" in advise(failed).text
 
 
 @pytest.mark.parametrize(("sync_binlog", "reported"), [("0", True), ("1", False)])

@@ -65,10 +65,16 @@ def managed(snapshot, before=None, now=1000.0):
             "waiting",
             "degraded",
             "no commit has succeeded for 23 s",
-            "Run the playbook lossless.mysql_ha.failover with -e mysql_ha_replace_primary=db1.",
+            "lossless.mysql_ha.failover -e mysql_ha_replace_primary=db1",
         ),
         (member(1, heartbeats=beat(1, 23), report=FULL), "waiting", "disk_full", "/var/lib/mysql is full", "Free disk"),
-        (member(1, heartbeats=beat(1, 23), report=None), "unknown", "degraded", "no heartbeat", "Start lossless"),
+        (
+            member(1, heartbeats=beat(1, 23), report=None),
+            "unknown",
+            "degraded",
+            "no heartbeat",
+            "systemctl start lossless-mysql-ha-group",
+        ),
         (changed(member(1, 4), super_read_only=True), "closed", "degraded", "backlog of 5", "Wait for db1"),
         (changed(member(1), super_read_only=True), "closed", "degraded", "is read-only", "Find out who"),
         (changed(member(1), offline_mode=True), "closed", "degraded", "offline_mode", "Find out who"),
@@ -80,7 +86,8 @@ def test_writable_means_that_a_commit_has_just_succeeded(primary, writes, verdic
     assert (found["writes"]["state"], found["verdict"]) == (writes, verdict)
     assert reason in " ".join(found["reasons"]) and bool(reason) == bool(found["reasons"])
     assessment = severity.assess("ledger", found, 2000.0)
-    assert assessment.next_step.startswith(advice) and "mysqld" not in assessment.next_step
+    assert advice in assessment.next_step and bool(advice) == bool(assessment.next_step)
+    assert "mysqld" not in assessment.next_step
     assert (assessment.level == "person") == (writes in ("waiting", "closed")) == (found["group"]["status"] != "OK")
 
 
@@ -385,7 +392,8 @@ def test_member_that_has_just_joined_is_not_taken_for_expelled():
 
 def test_member_with_an_applier_error_is_cloned_only_with_consent():
     broken = seen(*TWO, node(3, errors=("Duplicate entry '777'",), applier_failed=True))
-    assert managed(broken)["group"]["next_step"].endswith("recover_cluster with -e mysql_ha_expendable=db3.")
+    step = managed(broken)["advice"]["steps"][0]
+    assert step["command"].endswith("rebuild -e mysql_ha_rebuild=db3") and not step["automatic"]
     assert "Clone db3" not in done(broken, RECOVERED)
     assert "Clone db3" in done(broken, RECOVERED, expendable=frozenset({"db3"}))
     assert "Clone db3" not in done(seen(*TWO, node(3)), RECOVERED, expendable=frozenset({"db3"}))

@@ -141,7 +141,7 @@ def test_hung_secondary_leaves_only_if_two_working_disks_remain():
 def test_cluster_is_not_healthy_while_clients_are_refused(primary, reason, advice):
     found = groups.entry(ClusterConfig("ledger", (), None, None), seen(node(1, view=ALL, **primary), *WHOLE[1:]), {}, 0)
     assert (found["verdict"], found["writes"]["state"]) == ("degraded", "closed")
-    assert reason in " ".join(found["reasons"]) and advice in found["group"]["next_step"]
+    assert reason in " ".join(found["reasons"]) and advice in found["advice"]["text"]
 
 
 def test_failover_replaces_any_primary_that_a_switchover_refuses():

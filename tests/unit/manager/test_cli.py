@@ -83,9 +83,9 @@ x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover
     why  db1 and db3 are unreachable.
          2026-01-31 03:02:04 UTC: the failover from db1 was refused, not yet acknowledged.
          Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable.
-    next Bring back db3, then run mysql-ha explain.
+    next Start mysqld on db1, db3.
     held The last recovery was refused, and nothing has changed since.
-    run  mysql-ha explain refused
+    run  ansible-playbook -i inventory lossless.mysql_ha.repair
          mysql-ha ack r-42
 
 > acting  WARNING: write outage for 3.1 s: primary dead or isolated, failover in progress  term 4  n 2  k 1
@@ -100,7 +100,7 @@ x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover
       db2  replicating       read-only lag 5 min  one/b
   x   db3  wrong source db2  read-only lag 0.2 s  one/c  its source db2 is not the primary
     why  The heartbeat row of db1 shows that its disk is full.
-         db3 is not replicating from the primary: run the playbook lossless.mysql_ha.site.
+         db3 is not replicating from the primary.
          db2 is 5 min behind.
 
 = paused  OK: healthy for 3 d, paused  term 4  n 2  k 1
@@ -497,3 +497,26 @@ def test_closed_output_pipe_is_handled_quietly(session: Session) -> None:
         process.stdout.close()
         assert process.stderr.read() == b""
         assert process.wait(30) == 1, "the exit code must still report the severity"
+
+
+@pytest.mark.parametrize(
+    ("cluster_name", "answers", "options", "is_asked", "is_replaced"),
+    [
+        ("ledger", Terminal("n\n"), [], True, False),
+        ("ledger", Terminal(""), [], True, False),
+        ("ledger", Terminal("Yes\n"), [], True, True),
+        ("ledger", Terminal(""), ["--force"], False, True),
+        ("ledger", io.StringIO("n\n"), [], False, True),
+        ("orders", Terminal(""), [], False, True),
+    ],
+)
+def test_failover_asks_on_a_terminal_if_the_primary_commits(
+    session, monkeypatch, cluster_name, answers, options, is_asked, is_replaced
+) -> None:
+    requests = []
+    session.api.state["clusters"]["ledger"] = cluster(writes={"state": "open"})
+    monkeypatch.setattr("sys.stdin", answers)
+    monkeypatch.setattr(session.api, "failover", lambda *request: requests.append(request) or HISTORY[0], raising=False)
+    session.run("failover", cluster_name, *options)
+    assert ("Go on?" in session.err, bool(requests)) == (is_asked, is_replaced)
+    assert ("not_confirmed" in session.err) != is_replaced

@@ -141,7 +141,7 @@ def test_a_refusal_is_not_shown_once_the_replica_that_may_have_caused_it_is_back
     fault(checker.story, False)
     checker.story.watch(10)
     shown = failover_status(checker)
-    assert (shown["possible"], shown["obstacles"], shown["next_step"]) == (None, [], "")
+    assert (shown["possible"], shown["obstacles"]) == (None, [])
 
     checker.pass_time(3 * MIN_INTERVAL)
     assert failover_status(checker)["obstacles"] == ["found by the check"], "it had another cause"
@@ -197,7 +197,7 @@ def test_client_routing_outage_is_critical_within_30_seconds_and_clears() -> Non
         severity.PERSON,
         "write outage: clients cannot reach the primary",
     )
-    assert "db1: write port 3307: `nft` failed." in assessment.why and "mysql-ha switchover" in assessment.next_step
+    assert "db1: write port 3307: `nft` failed." in assessment.why
     assert 'mysql_ha_cluster_writable{cluster="ledger"} 0' in text
     since = checker.surveys.of("ledger").outage_since
     assert checker.pass_time(90) and checker.surveys.of("ledger").outage_since == since

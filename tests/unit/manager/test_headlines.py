@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import Advice
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.full_check import FullCheck
@@ -47,6 +48,7 @@ class Scene(TrackedCluster):
         self.running = False
         self.attempts: tuple[Attempt, ...] = ()
         self.survey: Optional[FullCheck] = None
+        self.advice: Optional[Advice] = None
         self.watch(5)
 
     @property
@@ -83,6 +85,7 @@ class Scene(TrackedCluster):
             self.now,
             after_death=decide(death, self.rules, situation, self.clock),
             survey=self.survey,
+            advice=self.advice,
         )
         # Every part of the UI must be able to render every state.
         state = {"manager": {"now": self.clock, "tick_s": 0.5, "tick_late_s": 0.0}, "clusters": {"ledger": found}}
@@ -359,32 +362,18 @@ def why(happens: Callable[[Scene], Any]) -> str:
     return "\n".join(severity.assess("ledger", scene.status(), scene.clock).why)
 
 
-def test_rejoining_server_needs_no_operator_at_first() -> None:
-    assert "its host is rejoining it automatically" in why(lambda s: replaced(s, follows=False))
-    assert "lossless.mysql_ha.site" not in why(lambda s: replaced(s, follows=False, seconds=90))
-    assert "run journalctl -u lossless-mysql-ha-rejoin on its host" in why(
-        lambda s: replaced(s, follows=False, seconds=90)
-    )
+def test_status_does_not_guess_what_a_returned_server_does() -> None:
+    found = why(lambda s: replaced(s, follows=False))
+    assert "db3 is not replicating from the primary for 1.5 s." in found and "rejoin" not in found
     assert "db3 replicates from the primary but is not a semi-sync replica yet" in why(
         then(lambda s: replaced(s, follows=True), Scene.refuse)
     )
 
 
-def test_running_clone_or_consistency_check_is_shown() -> None:
-    cloned = {"db3": "is being cloned from 10.0.0.2:3306, 43 %"}
-    found = why(then(lambda s: replaced(s, follows=False), lambda s: surveyed(s, doing=cloned)))
-    assert "db3 is being cloned from 10.0.0.2:3306, 43 %: it will replicate from the primary automatically" in found
-
-
-def test_stopped_replica_gets_grace_period_before_advice() -> None:
-    def stop(scene: Scene, seconds: float) -> None:
-        scene.replicas["db3"].receiver = OFF
-        scene.watch(seconds)
-
-    assert "it may be reconnecting" in why(lambda s: stop(s, 5))
-    assert "db3 is not replicating from the primary: run the playbook lossless.mysql_ha.site." in why(
-        lambda s: stop(s, 70)
-    )
+def test_activity_that_a_host_reports_is_shown() -> None:
+    cloned = Advice(activity={"db3": "is being cloned from 10.0.0.2:3306, 43 %"})
+    found = why(then(lambda s: replaced(s, follows=False), lambda s: setattr(s, "advice", cloned)))
+    assert "db3 is being cloned from 10.0.0.2:3306, 43 %." in found
 
 
 def test_witness_that_keeps_trying_is_shown_with_its_error() -> None:
@@ -450,4 +439,3 @@ def test_transaction_that_stops_every_applier_is_critical_at_once_and_shows_no_r
         levels.append(found.level == severity.PERSON)
     assert levels == [False, True] and found.headline.startswith("every applier has stopped with an error")
     assert found.why[0] == "db2 cannot apply a:7 (table shop.orders, error 1062)."
-    assert found.next_step.endswith("mysql_ha_rebuild=db2,db3")

@@ -121,10 +121,10 @@ def test_delayed_replica_stalled_beyond_its_delay_raises_alarm() -> None:
     assert (shown["lag_s"], shown["applies_nothing_s"]) == (100.0, 100.0)
 
 
-def test_status_names_rejoin_command_for_errant_read_replica() -> None:
+def test_status_names_errant_read_replica() -> None:
     cluster = status(dataclasses.replace(FOLLOWS, receiver="OFF"), 0.0, FullCheck(0.0, 2, errant={"db3": "a:1"}))
-    (advice,) = member_status.describe_replication_problems(cluster, 100.0)
-    assert advice.endswith("lossless.mysql_ha.rejoin -e mysql_ha_returning=db3")
+    (problem,) = member_status.describe_replication_problems(cluster, 100.0)
+    assert problem == "Read replica db3 has errant transactions (a:1)."
 
 
 def test_failover_dry_run_does_not_count_read_replica_as_semi_sync() -> None:

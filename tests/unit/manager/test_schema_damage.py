@@ -10,7 +10,6 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import r
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import member_status, severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import FAILED, Member, TermRow
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.schema_damage import NEXT_STEP
 
 TERM = TermRow(5, 3, "a", (Member("db1", "h", server_uuid="a"), Member("db2", "h", server_uuid="b")), 1)
 PRIMARY = Sample("db1", 0, 0, "a", True, term=TERM, source_enabled=True, beat_sequence=1)
@@ -53,6 +52,6 @@ def test_stopped_applier_is_not_shown_as_replicating_without_lag():
     assert member_status.link({"receiver": "ON", "applier_stopped": True}, {})[1] == "applier stopped"
 
 
-def test_status_has_the_cause_and_one_command():
+def test_status_has_the_cause():
     found = severity.assess("bank", {"verdict": "healthy", "schema_damage": ["a dump"]}, 0)
-    assert (found.level, found.why, found.next_step) == (severity.PERSON, ("a dump.",), NEXT_STEP)
+    assert (found.level, found.why) == (severity.PERSON, ("a dump.",))

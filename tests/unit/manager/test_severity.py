@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import REPAIR
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import formatting, member_status, severity
 from hypothesis import given
 from hypothesis import strategies as st
@@ -119,13 +120,13 @@ def test_unreachable_member_of_paused_cluster_is_expected() -> None:
 def test_refusal_and_next_step_are_in_status() -> None:
     assessment = severity.assess("orders", STATES["refused"], NOW)
     assert "Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable." in assessment.why
-    assert assessment.next_step == "Bring back db3, then run mysql-ha explain."
-    assert assessment.commands == ("mysql-ha explain orders", "mysql-ha ack r-42")
+    assert assessment.next_step == "Start mysqld on db1, db3."
+    assert assessment.commands == (REPAIR, "mysql-ha ack r-42")
 
 
 def test_commands_quote_cluster_name() -> None:
     assessment = severity.assess("a; rm -rf /", STATES["held"], NOW)
-    assert assessment.commands == ("mysql-ha explain 'a; rm -rf /'", "mysql-ha resume 'a; rm -rf /'")
+    assert assessment.commands == (REPAIR, "mysql-ha explain 'a; rm -rf /'", "mysql-ha resume 'a; rm -rf /'")
 
 
 def test_clusters_sort_by_severity_then_naturally() -> None:

@@ -612,7 +612,7 @@ def test_status_has_documented_shape(tmp_path: Path) -> None:
             "verdict", "reasons", "since", "action", "held_by", "primary", "primary_uuid", "term", "n", "k", "paused",
             "maintenance", "cooldown_until", "members", "last_recovery", "updated_at", "semi_sync_clients",
             "heartbeat_age_s", "heard_by", "writes", "failover", "backups", "layout", "standby",
-            "withdrawn_proofs", "schema_damage", "commit_delay_s",
+            "withdrawn_proofs", "schema_damage", "commit_delay_s", "advice",
         }  # fmt: skip
         members = cluster["members"]
         assert set(members["db1"]) == {

@@ -75,12 +75,11 @@ def scene_(tmp_path: Path) -> Iterator[Scene]:
     scene.stop()
 
 
-def test_status_is_critical_and_names_the_rows_and_the_command(scene: Scene) -> None:
+def test_status_is_critical_and_names_the_rows(scene: Scene) -> None:
     scene.poll()
     found = severity.assess("ledger", scene.status(), 0.0)
     assert (found.level, found.state) == (severity.PERSON, "data loss: zero-loss proof withdrawn")
     assert "/archive/a/rows.jsonl on db9" in found.why[0]
-    assert found.next_step.endswith(f"-e mysql_ha_returning=db9 -e mysql_ha_given_up={LOST.gtids}")
 
 
 def test_alert_outlasts_an_acknowledgement_and_a_restart_and_the_hook_runs_once(scene: Scene) -> None:

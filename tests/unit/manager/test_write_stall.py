@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import (
+    advisor,
     policy,
     readiness,
     status,
@@ -85,6 +86,11 @@ class Cluster:
     def status(self):
         return severity.assess("lab", status.cluster_status(self.view, None, None, (), self.now, self.now), self.now)
 
+    @property
+    def stall(self):
+        """Return what the advice is told."""
+        return advisor.context(self.view, "").stall
+
 
 def always(_now):
     return True
@@ -134,7 +140,7 @@ def refusing(sample):
 def test_any_stall_moves_the_primary_on_time(primary, moves, cause):
     cluster = Cluster()
     assert cluster.run(3, primary) is None
-    assert cluster.status.impact == "write outage" and cluster.status.next_step.count("run: ") == 1
+    assert cluster.status.impact == "write outage" and cluster.stall.is_total and not cluster.stall.is_progressing
     assert cluster.run(60, primary) == 7
     assert (cluster.view.verdict.verdict, cluster.view.stall.moves) == (verdict.WRITES_STALLED, moves)
     assert cause in cluster.view.verdict.reasons[0]
@@ -170,7 +176,7 @@ def test_a_manager_that_can_query_no_member_pages_without_claiming_an_outage(kin
 def test_positive_evidence_holds_the_move_back_and_is_named(primary, replicas, shown):
     cluster = Cluster()
     assert cluster.run(200, primary, replicas) is None
-    assert shown in str(cluster.status)
+    assert shown in f"{cluster.status} {cluster.stall}"
     assert write_stall.SETTLE <= cluster.run(60, having(waits=IN_COMMIT)) <= 12, "the evidence has ended"
 
 
@@ -191,7 +197,7 @@ def test_limit_can_be_changed_or_turned_off():
     assert Cluster(max_write_stall=30).run(200, having(waits=IN_COMMIT)) == 30
     cluster = Cluster(max_write_stall=0)
     assert cluster.run(200, having(waits=IN_COMMIT)) is None
-    assert cluster.status.next_step.endswith("mysql-ha failover lab")
+    assert "The primary is not moved: max_write_stall is off." in cluster.status.why and not cluster.stall.fix
 
 
 def test_primary_that_commits_only_now_and_then_is_moved_after_a_minute():
@@ -215,7 +221,6 @@ def test_primary_without_semi_sync_is_reported_as_such_and_stays_after_its_repai
     cluster = Cluster()
     assert cluster.run(60, having(**closed, **changed), commits=always) is None
     assert cluster.status.level == severity.PERSON and cluster.status.impact == "commits at risk"
-    assert "lossless.mysql_ha.site" in cluster.status.next_step
     assert cluster.run(60, having(**closed), commits=always) == 10.5, "the keeper gets the whole limit to reopen"
 
 

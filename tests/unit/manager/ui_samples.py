@@ -203,6 +203,7 @@ STATES: Mapping[str, Fields] = {
         since=NOW - 640,
         action="held",
         held_by=["The last recovery was refused, and nothing has changed since."],
+        advice={"text": "Start mysqld on db1, db3.", "steps": [{"action": "start", "automatic": True}]},
         members={
             "db1": member(1, answer="timed_out", writable=None, message="no answer within 0.5 s"),
             "db2": member(2, "db1", receiver="CONNECTING"),

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import gate, stopped_server
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog.samples import content, whole
 
@@ -28,6 +29,7 @@ def start_of_a_group_member(tmp_path, monkeypatch):
         settings = SimpleNamespace(
             paths=paths, records=str(tmp_path / "records"), socket=str(tmp_path / "socket"), relay_log_index=""
         )
+        settings.name, settings.members = "db1", [Member("db1", "127.0.0.1")]
         monkeypatch.setattr(gate.config, "GROUP_CONFIG_PATH", str(tmp_path / "group.json"))
         monkeypatch.setattr(gate.config, "load", lambda _path: settings)
         assert gate.main(["--config", str(tmp_path / "group.json")]) == 0

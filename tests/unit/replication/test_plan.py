@@ -625,13 +625,13 @@ def test_primary_that_refuses_the_login_does_not_suggest_failover() -> None:
     assert "mysql_failover" not in decision.as_error().next_step
 
 
-def test_dead_primary_suggests_failover() -> None:
+def test_dead_primary_suggests_repair() -> None:
     world = lossless(3)
     world.p.silent = True
     decision = next_step(world.observe(desired_state((1, 2, 3))), desired_state((1, 2, 3)))
     assert codes(decision) == {"primary_does_not_answer"}
     assert isinstance(decision, Refusal)
-    assert "mysql_failover" in decision.as_error().next_step
+    assert "lossless.mysql_ha.repair" in decision.as_error().next_step
 
 
 def test_several_writable_servers_are_refused() -> None:

@@ -68,7 +68,7 @@ def test_certificates_cover_the_proxies_and_do_not_grow_with_sidecars() -> None:
 def test_a_delayed_replica_is_not_in_the_reader_backend() -> None:
     own = {"db3": {"mysql_ha_replication_delay": 3600}, "db2": {"mysql_ha_write_port": 4407, "mysql_ha_port": 4406}}
     writer, reader = configuration(own=own).split("backend reader\n")[-2:]
-    assert [line.split()[2] for line in reader.splitlines() if " server " in line] == [
+    assert [line.split()[2] for line in reader.partition("\nbackend ")[0].splitlines() if " server " in line] == [
         "10.0.0.11:3306",
         "10.0.0.12:4406",
     ]

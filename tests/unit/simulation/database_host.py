@@ -7,6 +7,7 @@ import os
 from collections.abc import Callable, Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import rejoin_activity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import follow, gate
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import Config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.stopped_server import ServerPaths
@@ -38,6 +39,8 @@ class DatabaseHost:
         self.keeper = Keeper(world, server, self._systemctl)
         self._directory = os.path.join(directory, server.name)
         self._unit: Process | None = None
+        self._rejoining_since = 0.0
+        server.rejoin_activity = self._activity
 
     @property
     def config(self) -> Config:
@@ -102,9 +105,14 @@ class DatabaseHost:
         self._run_rejoin_unit()
 
     def _run_rejoin_unit(self) -> None:
+        self._rejoining_since = self._world.scheduler.now
         while self._rejoin() != 0:
             self._world.scheduler.sleep(RESTART_SEC)
         self._unit = None
+
+    def _activity(self) -> tuple[str, float, str]:
+        activity = rejoin_activity.Activity(rejoin_activity.RUNNING, "it runs", 0, 0.0, self._rejoining_since)
+        return activity.describe(self._world.scheduler.now, self._unit is not None)
 
     def _systemctl(self, arguments: Sequence[str]) -> str:
         """Do what the keeper asks: restart mysqld, start the rejoin service, or show the pre-start check."""

@@ -4,6 +4,8 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
+import math
 from collections.abc import Callable
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
@@ -80,7 +82,7 @@ class Faults:
             self._lasting -= 1
             end()
 
-        if end is not None:
+        if end is not None and fault.lasts < math.inf:
             self._lasting += 1
             self._clock.at(self._clock.now + fault.lasts, finish)
         self._schedule()
@@ -207,6 +209,8 @@ class Faults:
         """Damage a page. The background scan finds it when the fault ends, unless a check of a donor does before."""
         server = self._world.servers[fault.target]
         server.data.is_damaged, server.automatic_rebuild = not server.is_witness, fault.value != "no automatic rebuild"
+        if fault.lasts == math.inf:
+            server.data.check_pages()
         return server.data.check_pages
 
     def stop_keeper(self, fault: Fault) -> End:
@@ -225,6 +229,21 @@ class Faults:
             self._deployment.databases[server.name].start()
 
         return replace
+
+    def empty_disk(self, fault: Fault) -> None:
+        """Initialize a server again, and deploy its accounts."""
+        server = self._world.servers[fault.target]
+        if not server.is_witness:
+            self._deployment.databases[server.name].power_off()
+            self._replace_disk(server)
+            self._operator.deployed = True
+            self._reset_connections(server.name)
+            self._deployment.databases[server.name].start()
+
+    def set_read_only(self, fault: Fault) -> None:
+        server = self._world.servers[fault.target]
+        if not server.data.waiting:
+            server.read_only = server.super_read_only = True
 
     def expire_binlogs(self, _fault: Fault) -> None:
         """Every database replica falls back to before the primary's oldest binlog, as if it missed an import."""
@@ -297,6 +316,17 @@ class Faults:
 
     def switch_over(self, fault: Fault) -> None:
         self._operator.switch_over(fault.target)
+
+    def interrupt_switchover(self, fault: Fault) -> None:
+        """Kill a switchover after ``value`` changes."""
+        self._operator.switch_over("auto")
+        changes, run = itertools.count(1), self._operator.process
+
+        def count() -> None:
+            if next(changes) == int(fault.value) and self._operator.process is run:
+                self._operator.kill()
+
+        self._world.after_change = count
 
     def abandon_switchover(self, fault: Fault) -> None:
         """Leave the primary as a replica of the target, as a switchover does whose journal is on a lost host."""

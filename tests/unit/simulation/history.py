@@ -36,6 +36,11 @@ class History:
     code: str = ""
     failure: str = ""
 
+    @property
+    def finding(self) -> str:
+        """Return the broken promise, or else what an operator had to do."""
+        return self.failure or f"operator: {'; '.join(self.actions)}"
+
     def describe(self, *, full: bool = False) -> str:
         lines = [_names(str(event)) for event in self.events] if full else _short(self.events)
         verdict = _names(self.failure) or "no promise was broken"
@@ -73,7 +78,7 @@ def run(scenario: Scenario) -> History:
                 deployment.start()
                 world.scheduler.sleep(WARM_UP)
                 Faults(deployment, operator).run()
-                liveness.check()
+                (liveness.check_repair if scenario.has_lasting_faults else liveness.check)()
             except Violation as violation:
                 code, failure = violation.code, str(violation)
             except Exception as error:  # noqa: BLE001 - reported with the history that led to it

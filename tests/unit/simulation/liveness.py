@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Once the faults have ended, the cluster becomes whole by itself, or the product says what an operator must do.
 
-The simulated operator only follows instructions: those in the managers' status, in a host's rejoin journal if the
-status refers to it, and in the result of the last run. A cluster that they do not repair is a failure.
+The simulated operator only follows instructions: the advice, those in the managers' status, and those in the result of
+the last run. A cluster that they do not repair is a failure.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import functools
 import re
 from collections.abc import Callable, Iterator
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import FIX
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, WITNESS, Member
@@ -18,6 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from .deployment import Deployment
 from .mysqld import RUNNING, Server
 from .operator_runs import Operator
+from .repair import Repair
 from .safety import Violation
 from .world import CLUSTER
 
@@ -80,10 +82,10 @@ class Liveness:
     # --- what is whole ------------------------------------------------------------------------------------------------
     def _in_service(self) -> Iterator[tuple[Member, Server]]:
         primary = self._world.safety.primary
-        out = primary.data.term.out_of_service
+        out = {member.name for member in primary.data.term.members if member.out}
         for member in self._operator.members:
             server = self._world.servers[member.name]
-            if server is not primary and server.uuid not in out:
+            if server is not primary and server.name not in out:
                 yield member, server
 
     def _shortfalls(self) -> Iterator[str]:
@@ -141,9 +143,7 @@ class Liveness:
             yield from (found.headline, *found.why, found.next_step)
 
     def _advice(self) -> Iterator[Action]:
-        operator, text = self._operator, " ".join(self._status_lines())
-        for name in re.findall(r"(db\d) is back but not replicating[^.]*: run journalctl", text):
-            text += " ".join(self._deployment.databases[name].journal[-1:])
+        operator = self._operator
         for control in self._deployment.controls.values():
             status = control.status()
             if "mysql-ha ack" in " ".join((*status["held_by"], *status["failover"]["held_by"])):
@@ -151,16 +151,45 @@ class Liveness:
                     if severity.is_unacknowledged(entry):
                         control.manager.acknowledge(entry["id"], "the operator")
                 yield f"ack on {control.name}", lambda: None
-        for name in re.findall(r"mysql_ha_returning=(db\d)", text):
-            yield f"rejoin {name}", functools.partial(operator.rejoin, name)
-        for name in re.findall(r"(db\d): it is damaged: .*?mysql_ha_rebuild=\1", text):
-            yield f"rebuild {name}", functools.partial(operator.rebuild, [name])
         for name in operator.unknown_delays:
             yield f"remove the delay of {name}", functools.partial(operator.remove_delay, name)
         if operator.unfinished:
             yield "repeat the unfinished run", operator.unfinished
-        if "lossless.mysql_ha.site" in text or not operator.deployed or operator.warned:
+        if not operator.deployed or operator.warned:
             yield "site", operator.site
+        else:
+            yield "repair", self._repair
+
+    def _repair(self) -> None:
+        """Run ``repair``, and consent to what it asks. That must discard no acknowledged transaction."""
+        repair = Repair(self._deployment, self._operator, self._await_run)
+        advice = repair.run()
+        if advice.steps and advice.steps[0].cost:
+            repair.take(advice.steps[0])
+        self.actions += repair.taken
+        if advice.steps and advice.steps[0].action == FIX:
+            self._operator.site()
+
+    def check_repair(self) -> None:
+        """Check that, with the faults still there, ``repair`` ends in a whole cluster or in a step for an operator."""
+        self._await_run()
+        repair = Repair(self._deployment, self._operator, self._await_run)
+        advice = repair.run()
+        self.actions += repair.taken
+        is_impaired = self._world.network.off or self._world.network.is_partitioned
+        consent = next((step for step in (*advice.steps[:1], advice.otherwise) if step and step.cost), None)
+        if consent:
+            repair.take(consent)
+            self.actions.append(repair.taken[-1])
+        elif advice.steps and not is_impaired:
+            raise Violation("not_whole", f"nothing needs a repair by hand, but the advice is: {advice.text}")
+        elif advice.is_outage and any(
+            self._world.answers(self._operator.host, s) and not s.is_witness and s.data.log
+            for s in self._world.servers.values()
+        ):
+            raise Violation("dead_end", f"a server could serve, but the advice is: {advice.text}")
+        elif not advice.steps and not is_impaired and not self._await_whole(PATIENCE, inventory=False):
+            raise Violation("not_whole", f"there is no advice, but {'; '.join(self._shortfalls())}")
 
     def _follow(self, action: Action, depth: int = 3) -> None:
         """Do something, and then what its error says."""

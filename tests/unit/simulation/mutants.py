@@ -20,7 +20,7 @@ from .seams import Change, everywhere
 
 @dataclasses.dataclass(frozen=True)
 class Mutant:
-    """``failure``: a pattern for how it must be found. ``seed``: where the search starts; this seed found it last."""
+    """``failure``: a pattern for ``History.finding``. ``seed``: where the search starts; this seed found it last."""
 
     changes: Callable[[], list[Change]]
     failure: str
@@ -84,7 +84,7 @@ def ignores_the_manager() -> list[Change]:
 MUTANTS = {
     "kept_from_settings": Mutant(lambda: [*trusts_settings(), *ignores_the_manager()], r"lost: ", WITH_DISK_FAULTS + 5),
     "readmits_a_leaving_replica": Mutant(_readmits_a_leaving_replica, r"endless: no end after .*LockOut", 73),
-    "repoints_only_read_replicas": Mutant(_repoints_only_read_replicas, r"not_whole: db\d does not replicate", 110),
+    "repoints_only_read_replicas": Mutant(_repoints_only_read_replicas, r"operator: .*--limit mysql_control", 133),
     "quorum_one_too_small": Mutant(_quorum_one_too_small, r"lost: ", 163),
     "lease_outlives_its_evidence": Mutant(_lease_outlives_its_evidence, r"lease: ", 6),
     "never_fences": Mutant(_never_fences, r"not_fenced: ", 6),

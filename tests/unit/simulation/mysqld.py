@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.files.relay_log_report import RelayLogReport
@@ -211,6 +211,7 @@ class Server:
         self.disk_hangs = False
         """With ``disk_full``: nothing says why writes block, and acknowledged commits do not complete either."""
         self.keeper_runs = self.automatic_rebuild = True
+        self.rejoin_activity: Callable[[], tuple[str, float, str]] = lambda: ("", 0.0, "")
         self.published: ReceiverCheckpoint | None = None
         self.checkpoint_file: ReceiverCheckpoint | None = None
         self.relay_log_report: RelayLogReport | None = None

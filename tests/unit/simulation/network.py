@@ -24,6 +24,10 @@ class Network:
         self._partitions: list[Partition] = []
         self._cut: set[tuple[str, str]] = set()
 
+    @property
+    def is_partitioned(self) -> bool:
+        return bool(self._cut)
+
     def reaches(self, one: str, other: str) -> bool:
         return one not in self.off and other not in self.off and (one, other) not in self._cut
 

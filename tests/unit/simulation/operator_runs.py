@@ -6,8 +6,11 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.incident import Context
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.read import ask
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import Advice
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import force, move_city
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import alone, force, move_city
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.target import Target
@@ -48,6 +51,7 @@ class Operator:
         self.acknowledgement = deployment.scenario.acknowledgement or DISK
         self.deployed = True
         self.warned = False
+        self.advice = Advice()
         self.unknown_delays: list[str] = []
         self.process: Process | None = None
         self.error: HaError | None = None
@@ -61,6 +65,10 @@ class Operator:
     def _servers(self) -> tuple[Member, ...]:
         """Return the members that modules are given. They find the witnesses in the membership record."""
         return tuple(m for m in self.members if not m.witness)
+
+    @property
+    def host(self) -> str:
+        return self._control.name
 
     def use_control_host(self, name: str) -> None:
         self._control = self._deployment.controls[name]
@@ -116,6 +124,25 @@ class Operator:
             sidecar_port=PORT,
         )
 
+    def ask(self, lost: frozenset[str]) -> None:
+        """Read ``advice``, as the playbook ``status`` does."""
+        process = self.process = Process(self.host, "operator")
+
+        def run() -> None:
+            context = Context(CLUSTER, self._control.journals, self.k, user_prefix=ACCOUNT_PREFIX, lost=lost)
+            self.advice = ask(self._servers, LOGIN, context)
+            self._world.scheduler.kill(process)
+
+        self._world.scheduler.spawn(process, run)
+
+    def converge(self, k: int) -> None:
+        desired = dataclasses.replace(self._desired(), k=k or self.k)
+        self._start("converge", lambda: converge(desired.members, LOGIN, desired, ExecutionOptions(), cluster=CLUSTER))
+
+    def continue_in(self, city: str) -> None:
+        request, target = Request(alone.MODE, decided_by="the operator"), self._target(self.host)
+        self._start(f"continue in {city}", lambda: alone.continue_in(city, request, target, check_only=False))
+
     def change_inventory(self, members: tuple[Member, ...], k: int) -> None:
         self.members, self.k, self.deployed = members, k, False
         self.site()
@@ -137,9 +164,9 @@ class Operator:
 
         self._start(f"site{''.join(f' with {name} expendable' for name in sorted(expendable))}", run)
 
-    def rebuild(self, names: list[str], accepted_by: str = "") -> None:
+    def rebuild(self, names: list[str], accepted_by: str = "", k: int = 0) -> None:
         desired = dataclasses.replace(
-            self._desired(frozenset(names)), rebuild=frozenset(names), accepted_by=accepted_by
+            self._desired(frozenset(names)), k=k or self.k, rebuild=frozenset(names), accepted_by=accepted_by
         )
 
         def run() -> None:
@@ -157,15 +184,15 @@ class Operator:
         self._start(f"rebuild {', '.join(names)}", run)
 
     def switch_over(self, to: str) -> None:
-        self._move_primary(f"switchover to {to}", Request(PLANNED, primary=to))
+        self.move_primary(f"switchover to {to}", Request(PLANNED, primary=to))
 
     def fail_over(self, replace_primary: str = "") -> None:
-        self._move_primary(f"failover from {replace_primary}", Request(EMERGENCY, replace_primary=replace_primary))
+        self.move_primary(f"failover from {replace_primary}", Request(EMERGENCY, replace_primary=replace_primary))
 
     def override(self) -> None:
-        self._move_primary("override", Request(EMERGENCY, accept_data_loss="the operator"))
+        self.move_primary("override", Request(EMERGENCY, accept_data_loss="the operator"))
 
-    def _move_primary(self, what: str, request: Request) -> None:
+    def move_primary(self, what: str, request: Request) -> None:
         def run() -> None:
             journals = self._control.journals
             fail_over(self._servers, LOGIN, REPLICATION, request, cluster=CLUSTER, journal_directory=journals)
@@ -181,10 +208,10 @@ class Operator:
             f"move to {city}", lambda: move_city.move_to(city, Request(move_city.MODE), target, check_only=False)
         )
 
-    def force(self, city: str, survivor: str = "", by: str = "the operator") -> None:
+    def force(self, city: str, survivor: str = "", by: str = "the operator", host: str = "") -> None:
         """Promote the standby city, or a last server, from that city's control host."""
         request = Request(force.LAST_SERVER if survivor else force.STANDBY, survivor, decided_by=by)
-        host = f"control-{city}"
+        host = host or f"control-{city}"
         target = self._target(host)
         self._start(
             f"force {survivor or city}", lambda: force.promote(city, request, target, k=self.k, check_only=False), host

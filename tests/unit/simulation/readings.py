@@ -76,12 +76,19 @@ def state(world: World, server: Server, name: str) -> ServerState:
 
 
 def host_report(server: Server) -> HostReport | None:
-    """Return the keeper's report. Only damage is simulated."""
-    damage, awaits = server.data.known_damage, server.automatic_rebuild
-    if not (damage and server.keeper_runs):
+    """Return the keeper's report. Only damage and the rejoin service are simulated."""
+    damage, awaits = server.data.known_damage, server.automatic_rebuild and bool(server.data.known_damage)
+    rejoining, lasted, _gave_up = server.rejoin_activity()
+    if not ((damage or rejoining) and server.keeper_runs):
         return None
     found = findings.of_damage(server.name, damage, is_primary=not server.read_only, awaits_rebuild=awaits)
-    return HostReport(tuple(text for _code, text in found), Fitness(damage), awaits_rebuild=awaits)
+    return HostReport(
+        tuple(text for _code, text in found),
+        Fitness(damage),
+        awaits_rebuild=awaits,
+        rejoining=rejoining,
+        rejoining_for=lasted,
+    )
 
 
 def reports_no_space(server: Server) -> bool:

@@ -39,6 +39,7 @@ class Safety:
         self.ledger: list[Transaction] = []
         self.archived: set[tuple[str, Transaction]] = set()
         self.lost: list[Transaction] = []
+        self.k_is_overridden = False
         self.loss_is_accepted, self._forced_term = False, 0
         self._acknowledging: tuple[str, int] = ("", 0)
         self._demoted_since: dict[str, float] = {}
@@ -49,11 +50,15 @@ class Safety:
         rows = [server.data.term for server in self._servers.values() if server.data.term and not server.is_witness]
         rows.sort(key=lambda row: (row.term, row.revision), reverse=True)
         newest = next(row for row in rows if not self._is_void(row))
-        return next(server for server in self._servers.values() if server.uuid == newest.primary_uuid)
+        return self._owner(newest)
+
+    def _owner(self, row: TermRow) -> Server:
+        """Return the record's primary. If that has lost its disk, it has another UUID."""
+        return self._servers[row.entry(row.primary_uuid).name]
 
     def _is_void(self, row: TermRow) -> bool:
         """Return whether only crash recovery committed this record, and another server returns OK instead."""
-        owner = next(server for server in self._servers.values() if server.uuid == row.primary_uuid)
+        owner = self._owner(row)
         if owner.serves or not self.ledger or self.ledger[-1].origin == owner.uuid:
             return False
         others = (server for server in self._servers.values() if server is not owner)
@@ -85,7 +90,7 @@ class Safety:
             copies = [s.name for s in replicas if any(p and p.has_gtid(transaction) for p in (s, s.sidecar))]
             # MySQL takes any acknowledgement. Such a commit is in the ledger all the same, and must not be lost.
             foreign = server.acknowledgements.get(SERVER_ID, 0) > server.data.committed
-            if len(copies) + foreign < min(term.k, 2):
+            if len(copies) + foreign < min(term.k, 2) and not self.k_is_overridden:
                 raise Violation(
                     "too_few_copies",
                     f"{server.name} returns OK for {transaction} with k={term.k}; registered copies: {copies}",

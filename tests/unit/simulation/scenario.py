@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import random
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import NEVER, TO_REMAINING
@@ -86,6 +87,10 @@ class Scenario:
         return [m.name for m in (*self.members, *self.spares) if m.witness]
 
     @property
+    def has_lasting_faults(self) -> bool:
+        return any(fault.lasts == math.inf for fault in self.faults)
+
+    @property
     def control_hosts(self) -> dict[str, tuple[str, str]]:
         """Return the city and zone of each control host: one for each city, in the zone of its last member."""
         return {f"control-{m.city}": (m.city, m.zone) for m in self.members}
@@ -147,7 +152,25 @@ WITH_FOREIGN_CLIENTS = 5_000_000
 """The first seed of the scenarios that begin with a client that acknowledges. Every fourth has witnesses."""
 WITH_DAMAGE = 6_000_000
 """The first seed of the scenarios in which one server has a bad page. Every fourth has witnesses."""
-FAMILIES = range(0, WITH_DAMAGE + 1, 1_000_000)
+WITH_INCIDENTS = 7_000_000
+"""The first seed of the scenarios with up to three ``INCIDENTS``. Every fourth has witnesses."""
+INCIDENTS = {
+    "crash": 6,
+    "power_off": 5,
+    "empty_disk": 3,
+    "stop_receiver": 2,
+    "stop_keeper": 2,
+    "reset_replica": 1,
+    "restart": 2,
+    "set_read_only": 1,
+    "cut_replication": 1,
+    "crash_sidecar": 1,
+    "damage": 1,
+    "take_out": 1,
+    "interrupt_switchover": 2,
+}
+"""The weights of the faults that last until the playbook ``repair`` ends them, if it can."""
+FAMILIES = range(0, WITH_INCIDENTS + 1, 1_000_000)
 """The first seed of each kind of history."""
 
 
@@ -157,6 +180,9 @@ def as_witness(member: Member) -> Member:
 
 def generate(seed: int) -> Scenario:
     scenario = _generate(seed)
+    if seed >= WITH_INCIDENTS:
+        chance = random.Random(-seed)
+        return _with_incidents(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)
     if seed >= WITH_DAMAGE:
         chance = random.Random(-seed)
         return _with_damage(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)
@@ -180,6 +206,18 @@ def generate(seed: int) -> Scenario:
         chance = random.Random(-seed)
         return _with_disk_faults(scenario if seed % 4 else _with_witnesses(scenario, chance), chance)
     return scenario if seed < WITH_WITNESSES else _with_witnesses(scenario, random.Random(-seed))
+
+
+def _with_incidents(scenario: Scenario, chance: random.Random) -> Scenario:
+    """Replace the faults by lasting ones. Half of the scenarios have no manager."""
+    faults = [Fault("kill_runs", "", lasts=math.inf, after=0.1)] * chance.randint(0, 1)
+    for kind in chance.choices(list(INCIDENTS), list(INCIDENTS.values()), k=chance.randint(1, 3)):
+        target = PRIMARY if chance.random() < 0.45 else chance.choice(scenario.members).name
+        value = str(chance.randint(1, 25)) if kind == "interrupt_switchover" else "host" * (kind == "power_off")
+        # Two lost copies may be all that a commit had.
+        if not (kind in ("empty_disk", "damage") and any(each.kind in ("empty_disk", "damage") for each in faults)):
+            faults.append(Fault(kind, target, value, math.inf, chance.choice((0.1, 1, 3, 8))))
+    return dataclasses.replace(scenario, faults=tuple(faults))
 
 
 def _with_damage(scenario: Scenario, chance: random.Random) -> Scenario:

@@ -67,10 +67,8 @@ from .storage import Storage
 from .world import World
 
 _PRODUCT = journal.__name__.removesuffix("files.journal")
-_MODULES = tuple(
-    _PRODUCT + name
-    for name in ("files.journal", "server", "topology", "replication", "failover", "rejoin", "manager", "keeper")
-)
+_PACKAGES = ("files.journal", "server", "topology", "replication", "failover", "rejoin", "manager", "keeper", "advice")
+_MODULES = tuple(_PRODUCT + name for name in _PACKAGES)
 
 Place = tuple[Any, str]
 Change = tuple[Any, str, Any]
@@ -189,6 +187,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(read_traces, lambda c: Traces())
     yield from query(xa.in_use, lambda c: False)
     yield from query(event_states.after_promotion, lambda c: ([], []))
+    yield from query(event_states.are_recorded, lambda c: True)
     yield from query(skipped_transactions.read, lambda c: [])
     yield from query(differing_tables.read, lambda c: set())
     yield from query(client_sessions.long_transactions, lambda c: [])
@@ -200,7 +199,7 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(
         disk_full.binlog_waits_for_space, lambda c: readings.reports_no_space(c.server) and c.server.serves
     )
-    yield from query(keeper_report.read, lambda c: ())
+    yield from query(keeper_report.read, lambda c: () if c.server.keeper_runs else None)
     yield from query(clone_facts.is_alive, lambda c: False)
     dialect = types.SimpleNamespace(semi_sync_variable=str)
     yield from everywhere(session.get_dialect, lambda connection, within: dialect)
@@ -217,6 +216,7 @@ def _files(world: World, storage: Storage, directory: str) -> Iterator[Change]:
     yield withdraw.ProofCheck, "run", lambda self, **_server: withdraw.Finding()
     yield from everywhere(withdrawal_queries.read_withdrawals, lambda connection, within: ())
     yield from everywhere(rewind.archive_transactions, storage.archive)
+    yield archive, "add_rows", lambda target: {}
     yield rewind, "rewind", storage.rewind
     yield rewind, "save_binlog_tail", lambda *arguments: None
     yield from everywhere(compare.compare, storage.compare)

@@ -54,7 +54,7 @@ def test_damaged_replica_is_not_elected_but_passes_on_what_only_it_has():
         Fault("power_off", value="host", lasts=12, after=1.5),
     )
     found = run(THREE, *faults)
-    assert (leases(found), found.actions) == (["db1", "db3"], ("rebuild db2",))
+    assert (leases(found), found.actions) == (["db1", "db3"], ("repair", "rebuild -e mysql_ha_rebuild=db2"))
     with seams.applied([(Fitness, "rank", 0)]):
         assert leases(history.run(dataclasses.replace(THREE, faults=faults)))[1] == "db2"
 

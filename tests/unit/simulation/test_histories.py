@@ -135,7 +135,11 @@ def test_read_replica_that_is_ahead_does_not_delay_the_failover() -> None:
     slow = (Fault("slow_receiver", "db2", lasts=6, after=5), Fault("slow_receiver", "db3", lasts=6, after=0.1))
     faults = (Fault("change_role", "db4", "read replica"), *slow, Fault("crash", lasts=12))
     ended = history.run(written("Ax Bx Cx Ay", 1, *faults))
-    assert (ended.failure, ended.promotions, ended.actions) == ("", 1, ("rejoin db4",)), ended.describe()
+    assert (ended.failure, ended.promotions, ended.actions) == (
+        "",
+        1,
+        ("repair", "rejoin -e mysql_ha_returning=db4"),
+    ), ended.describe()
 
 
 @pytest.mark.parametrize(

@@ -21,10 +21,10 @@ def test_generated_history_finds_the_mutant(name: str) -> None:
     mutant = MUTANTS[name]
     with seams.applied(mutant.changes()):
         histories = (history.run(generate(seed)) for seed in range(mutant.seed, mutant.seed + SEARCHED))
-        found = next((each for each in histories if re.match(mutant.failure, each.failure)), None)
+        found = next((each for each in histories if re.match(mutant.failure, each.finding)), None)
     assert found is not None
     unchanged = history.run(found.scenario)
-    assert not unchanged.failure, unchanged.describe()
+    assert not unchanged.failure and not re.match(mutant.failure, unchanged.finding), unchanged.describe()
 
 
 def test_commit_with_two_copies_is_lost_if_the_proof_counts_on_three() -> None:

@@ -17,6 +17,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence, TextIO
 from ...coerce import mapping, real, sequence, utc
 from ...errors import HaError
 from ...units import parse_duration
+from .. import readiness
 from ..layout import plan_cluster
 from . import backup_status, client, formatting, lag_status, request_table, severity, terminal
 
@@ -118,10 +119,9 @@ def parser() -> argparse.ArgumentParser:
         choices=severity.LONG_WRITERS,
         help="what to do about long write transactions (default: refuse)",
     )
-    for command in (
-        switchover,
-        add("failover", "replace the primary, even if it is running, with the zero-loss proof"),
-    ):
+    failover = add("failover", "replace the primary, even if it is running, with the zero-loss proof")
+    failover.add_argument("--force", action="store_true", help="do not ask before replacing a primary that commits")
+    for command in (switchover, failover):
         command.add_argument("cluster", metavar="CLUSTER")
         command.add_argument(
             "--to", default="auto", metavar="MEMBER", help="the new primary (default: the best candidate)"
@@ -183,7 +183,9 @@ class Environment:
         err: Optional[TextIO] = None,
         environ: Optional[Mapping[str, str]] = None,
         clock: Callable[[], float] = time.time,
+        answers: Optional[TextIO] = None,
     ) -> None:
+        self.answers = answers or sys.stdin
         self.out = out or sys.stdout
         self.err = err or sys.stderr
         self.environ = os.environ if environ is None else environ
@@ -260,7 +262,24 @@ class Commands:
         return self._move_primary("switchover", **({"long_writers": choice} if choice else {}))
 
     def failover(self) -> Answer:
+        if not self._options.force and self._world.answers and self._world.answers.isatty():
+            self._confirm_failover()
         return self._move_primary("failover")
+
+    def _confirm_failover(self) -> None:
+        """Ask before a primary that commits is replaced.
+
+        :raises HaError: ``not_confirmed``.
+        """
+        found, world = self._manager.get("api", "clusters", self._options.cluster), self._world
+        if severity.writes(found) not in (readiness.OPEN, readiness.UNSAFE):
+            return
+        primary = terminal.clean(found.get("primary"))
+        world.err.write(f"{primary} is committing. A failover disconnects its clients, and restarts it. Go on? [y/N] ")
+        world.err.flush()
+        if world.answers.readline().strip().lower() not in ("y", "yes"):
+            next_step = "To move a healthy primary, run mysql-ha switchover."
+            raise HaError("not_confirmed", f"{primary} stays the primary", next_step=next_step)
 
     def _move_primary(self, how: str, **more: str) -> Answer:
         ended = threading.Event()

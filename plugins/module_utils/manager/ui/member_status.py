@@ -6,14 +6,10 @@ from __future__ import annotations
 from typing import Any, Iterator, Mapping
 
 from ...coerce import mapping, real, sequence
-from ...topology.lineage import rejoin_command
 from ...units import format_duration
 from .formatting import age, natural
 
 Fields = Mapping[str, Any]
-
-RECONNECT_GRACE_S = 60.0
-"""Seconds in which a restarted, repointed or demoted server should replicate again. No advice is given earlier."""
 
 
 def unreachable_members(cluster: Fields) -> tuple[str, ...]:
@@ -120,9 +116,8 @@ def withdrawn_proofs(cluster: Fields) -> tuple[Fields, ...]:
 
 
 def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
-    """Yield a sentence for each replica with a replication problem: what is in progress, or what to do."""
+    """Yield a sentence for each replica with a replication problem, with what its host reports."""
     found = dict(members(cluster))
-    advised = []
     for name in disconnected_members(cluster):
         member = found[name]
         lasted = age(member.get("loose_since"), now)
@@ -130,36 +125,19 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
         if any(each.get("member") == name for each in withdrawn_proofs(cluster)):
             yield f"{name} is kept as it is, read-only and without replication, until its transactions are given up."
         elif member.get("doing"):
-            yield f"{name} {member['doing']}: it will replicate from the primary automatically afterwards."
+            yield f"{name} {member['doing']}."
         elif member.get("errant"):
             role = "Read replica " if member.get("read_replica") else ""
-            yield f"{role}{name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
+            yield f"{role}{name} has errant transactions ({member['errant']})."
         elif member.get("stuck"):
             yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
         elif member.get("witness") and member.get("receiver") == "CONNECTING" and member.get("message"):
             yield f"The witness {name} is not receiving{since}, and keeps trying: {member['message']}."
-        elif lasted is not None and lasted < RECONNECT_GRACE_S:
-            yield f"{name} is not replicating from the primary{since}" + (
-                ": its host is rejoining it automatically." if member.get("returning") else ": it may be reconnecting."
-            )
-        elif member.get("returning"):
-            yield (
-                f"{name} is back but not replicating from the primary{since}: run"
-                " journalctl -u lossless-mysql-ha-rejoin on its host."
-            )
         else:
-            advised.append(name)
-    if advised:
-        yield (
-            f"{', '.join(advised)} {'is' if len(advised) == 1 else 'are'} not replicating from the primary: run the"
-            " playbook lossless.mysql_ha.site."
-        )
+            yield f"{name} is not replicating from the primary{since}."
     for name, still in stalled_appliers(cluster).items():
         if found[name].get("applier_stopped"):
-            yield (
-                f"The applier of {name} is stopped. Unless a backup or a consistency check has paused it, run the"
-                " playbook lossless.mysql_ha.site: it starts the applier, or shows its error."
-            )
+            yield f"The applier of {name} is stopped. A backup or a consistency check may have paused it."
             continue
         yield (
             f"{name} is receiving but has applied nothing for {format_duration(still, coarse=True)}: its disk"

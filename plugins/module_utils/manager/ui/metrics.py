@@ -96,6 +96,17 @@ def _clusters(rows: Sequence[severity.Row], now: float) -> Iterator[Family]:
         "1 when the status is CRITICAL: writes are unavailable or unsafe, or data was lost; an operator is needed now.",
         [(_cluster_labels(row), float(row.assessment.level == severity.PERSON)) for row in rows],
     )
+    steps = ((row, severity.next_action(row.cluster)) for row in rows)
+    yield (
+        "mysql_ha_cluster_next_step_info",
+        "gauge",
+        "The next step of a cluster that is not healthy. With automatic=true, the playbook repair takes it.",
+        [
+            ((*_cluster_labels(row), ("action", step["action"]), ("automatic", str(step["automatic"]).lower())), 1.0)
+            for row, step in steps
+            if step
+        ],
+    )
     yield (
         "mysql_ha_cluster_withdrawn_proofs",
         "gauge",

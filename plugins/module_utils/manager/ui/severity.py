@@ -10,9 +10,9 @@ import dataclasses
 import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
-from ...coerce import mapping, real, utc
-from ...server.fitness import rebuild_command
-from ...topology import headlines, schema_damage, standby
+from ...advice.steps import REPAIR, WAIT
+from ...coerce import mapping, real, sequence, utc
+from ...topology import headlines, standby
 from ...topology.durability import missing_reserve
 from ...units import format_duration, format_milliseconds
 from .. import readiness
@@ -178,7 +178,7 @@ def assess(name: str, cluster: Fields, now: float) -> Assessment:
         _state(cluster),
         _action_text(cluster, level, backup_problem) or lag_status.headline(cluster, now),
         tuple(_why(cluster, open_recovery, level, backup_problem, now)),
-        _advice(cluster, open_recovery, backup_problem),
+        _next_step(cluster, backup_problem),
         _commands(name, cluster, open_recovery),
         _IMPACT.get(writes(cluster), ""),
     )
@@ -207,11 +207,9 @@ def _with_failed_appliers(found: Assessment, cluster: Fields) -> Assessment:
     why = (*(f"{name} cannot apply {transaction}." for name, transaction in failed.items()), *found.why)
     if found.impact:
         return dataclasses.replace(found, level=PERSON, why=why)
-    then = ", and then take a full backup" if "group" in cluster else ""
-    how = f"If this lasts, clone the replicas while the primary runs{then}: {rebuild_command(*failed)}"
     state = headlines.APPLIERS_FAILED
     state = state if found.state == headlines.HEALTHY else f"{found.state}, {state}"
-    return dataclasses.replace(found, level=PERSON, state=state, why=why, next_step=how)
+    return dataclasses.replace(found, level=PERSON, state=state, why=why)
 
 
 def _with_standby(found: Assessment, city: Fields) -> Assessment:
@@ -219,19 +217,13 @@ def _with_standby(found: Assessment, city: Fields) -> Assessment:
         return found
     level = NOTICE if found.level in (WELL, QUIET) else found.level
     why = [*found.why, f"{problem[0].upper()}{problem[1:]}."]
-    if level == PERSON and city.get("rpo_s") is None:
-        why.append("If the active city is lost, see the playbook lossless.mysql_ha.promote_standby (docs/standby.md).")
     return dataclasses.replace(found, level=level, why=tuple(why))
 
 
 def _with_last_server(found: Assessment, cluster: Fields) -> Assessment:
     if cluster.get("k") != 0 or writes(cluster) != readiness.UNSAFE:
         return found
-    return dataclasses.replace(
-        found,
-        state=headlines.RPO_SUSPENDED,
-        next_step="Bring back or add a replica in the primary's city. Semi-sync resumes once it has caught up.",
-    )
+    return dataclasses.replace(found, state=headlines.RPO_SUSPENDED)
 
 
 def _with_schema_damage(found: Assessment, cluster: Fields) -> Assessment:
@@ -241,20 +233,18 @@ def _with_schema_damage(found: Assessment, cluster: Fields) -> Assessment:
         return found
     why = tuple(f"{each}." for each in damage if each not in sentences(cluster.get("reasons")))
     state = "a dump or statement has damaged the cluster's own tables"
-    return dataclasses.replace(found, level=PERSON, state=state, why=why, next_step=schema_damage.NEXT_STEP)
+    return dataclasses.replace(found, level=PERSON, state=state, why=why)
 
 
 def _with_data_loss(found: Assessment, withdrawals: Sequence[Fields]) -> Assessment:
-    """Make a cluster with a withdrawn proof CRITICAL. How to end a write outage still comes first."""
+    """Make a cluster with a withdrawn proof CRITICAL."""
     if not withdrawals:
         return found
-    steps = [found.next_step] if found.impact and found.next_step else []
     return dataclasses.replace(
         found,
         level=PERSON,
         state=_DATA_LOSS if found.state == "healthy" else f"{found.state}, {_DATA_LOSS}",
         why=(*(f"DATA LOSS: {each.get('message')}." for each in withdrawals), *found.why),
-        next_step=" ".join([*steps, *(str(each.get("next_step")) for each in withdrawals)]),
     )
 
 
@@ -277,8 +267,8 @@ def _assess_group(name: str, cluster: Fields, now: float) -> Assessment:
         f"{state}, paused" if cluster.get("paused") else state,
         doing or lag_status.headline(cluster, now),
         tuple(why),
-        backups.next_step if backups else str(mapping(cluster["group"]).get("next_step") or ""),
-        _commands(name, {}, election),
+        _next_step(cluster, backups),
+        _commands(name, {"advice": cluster.get("advice")}, election),
         _IMPACT.get(writes(cluster), ""),
     )
 
@@ -456,55 +446,16 @@ def _stall_reasons(cluster: Fields) -> Iterator[str]:
         yield "The primary is not moved: max_write_stall is off."
 
 
-def _advice(cluster: Fields, open_recovery: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
-    """Return the next step. That of an earlier refusal must not hide how to end a write outage."""
-    current, earlier = _next_step(cluster, backup_problem), str(open_recovery.get("next_step") or "")
-    if (
-        cluster.get("verdict") == open_recovery.get("verdict") == WRITES_STALLED
-        and open_recovery.get("outcome") == "refused"
-    ):
-        # An operator's failover would be refused too, and there is no reason yet to accept a loss.
-        current = "The primary still has all data. To repair the replicas, run the playbook lossless.mysql_ha.site."
-    if not current or not earlier or not _IMPACT.get(writes(cluster)):
-        return earlier or current
-    return f"{current} For the last failover: {earlier}"
-
-
 def _next_step(cluster: Fields, backup_problem: Optional[backup_status.BackupStatus]) -> str:
-    """Return the operator's next step for the cluster's current state. The manager itself handles a dead primary."""
+    """Return the advice, or else what the backups need. An operation in progress needs none."""
     if is_acting(cluster):
         return ""
-    for_stall = str(_stall(cluster).get("next_step") or "")
-    if cluster.get("verdict") in _LOST:
-        return (_repoint_step(cluster) or for_stall) if cluster.get("verdict") in ALIVE_BUT_BLOCKED else ""
-    if for_stall:
-        return for_stall
-    found = mapping(cluster.get("writes"))
-    steps = {
-        readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it makes the primary writable after verifying"
-        " that no other server was promoted.",
-        readiness.WAITING: "Bring back the missing semi-sync replicas. Never disable semi-sync.",
-        readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site now, then find out who changed semi-sync.",
-    }
-    if found.get("unreachable"):
-        return (
-            "Fix the cause on the primary's host (journalctl -u lossless-mysql-ha-keeper), or move the primary to"
-            " another host with mysql-ha switchover."
-        )
-    if found.get("large_transaction"):
-        return ""
-    first = steps.get(str(found.get("state"))) or str(mapping(cluster.get("failover")).get("next_step") or "")
-    return first or (backup_problem.next_step if backup_problem is not None else "")
+    return str(mapping(cluster.get("advice")).get("text") or (backup_problem.next_step if backup_problem else ""))
 
 
-def _repoint_step(cluster: Fields) -> str:
-    """Return the fix for replicas that an interrupted run has left with another source, so that commits wait."""
-    all_members = mapping(cluster.get("members"))
-    sources = {name: mapping(all_members[name]).get("source") for name in disconnected_members(cluster)}
-    strayed = [name for name, source in sources.items() if source and source != cluster.get("primary")]
-    return (
-        f"Run the playbook lossless.mysql_ha.site to re-point {', '.join(strayed)} to the primary." if strayed else ""
-    )
+def next_action(cluster: Fields) -> Fields:
+    """Return the first step of the advice; empty if there is none."""
+    return mapping(next(iter(sequence(mapping(cluster.get("advice")).get("steps"))), None))
 
 
 def _failover_reasons(cluster: Fields, any_out_of_service: bool) -> Iterator[str]:
@@ -529,7 +480,7 @@ def is_unacknowledged(recovery: Fields) -> bool:
     return (
         bool(recovery)
         and recovery.get("outcome") not in ("running", "yielded", "superseded")
-        and recovery.get("trigger") not in ("switchover", "failover", "maintenance", "withdrawal")
+        and recovery.get("trigger") not in ("switchover", "failover", "maintenance", "withdrawal", "forced")
         and not recovery.get("acknowledged")
     )
 
@@ -593,8 +544,12 @@ def headline_with_duration(assessment: Assessment, cluster: Fields, now: float) 
 
 
 def _commands(name: str, cluster: Fields, open_recovery: Fields) -> tuple[str, ...]:
-    found = []
-    if cluster.get("verdict") in _LOST and cluster.get("action") in (None, "none", "held"):
+    step = next_action(cluster)
+    is_lost = cluster.get("verdict") in _LOST and cluster.get("action") in (None, "none", "held")
+    # A state that keeps changing has no advice. The playbook reads its own.
+    can_repair = step.get("automatic") and step.get("action") != WAIT if step else is_lost
+    found = [REPAIR] if can_repair and not is_acting(cluster) else []
+    if is_lost and not (step and can_repair):
         found.append(f"mysql-ha explain {shlex.quote(name)}")
     if cluster.get("paused"):
         found.append(f"mysql-ha resume {shlex.quote(name)}")
@@ -638,6 +593,9 @@ def recovery_line(recovery: Fields) -> str:
     if is_maintenance(recovery):
         return f"{utc(recovery.get('at'))}: {result_text(recovery)}, {request_text(recovery)}."
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
+    if recovery.get("trigger") == "forced":
+        reasons = "; ".join(sentences(recovery.get("reasons")))
+        return f"{utc(recovery.get('at'))}: {new} was promoted without a proof ({reasons})."
     operation = "switchover" if recovery.get("trigger") == "switchover" else "failover"
     what = {
         "promoted": f"restarted from {new}" if old == new and recovery.get("election") else f"{old} to {new}",

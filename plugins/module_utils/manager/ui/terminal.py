@@ -256,6 +256,7 @@ def explained(data: member_status.Fields, pen: Styler) -> str:
     lines = [
         pen.bold(f"{clean(data.get('cluster'))}: {severity.verdict_text(data.get('verdict'))}"),
         *_labelled("why", formatting.sentences(data.get("reasons")), pen),
+        *_labelled("next", formatting.sentences([mapping(data.get("advice")).get("text")]), pen),
         "",
         pen.bold("If the primary failed now"),
         f"    {clean(lag_status.outcome(data))}",
@@ -263,13 +264,15 @@ def explained(data: member_status.Fields, pen: Styler) -> str:
     for number, step in enumerate(formatting.sentences(data.get("plan")), 1):
         lines.append(f"    {number}. {clean(step)}")
     obstacles = [mapping(entry) for entry in sequence(data.get("obstacles"))]
+    has_advice = bool(mapping(data.get("advice")).get("text"))
     if obstacles:
         lines += ["", pen.bold("Failover blockers")]
     for entry in obstacles:
         lines.append(
             pen.level(severity.NOTICE, f"  ! {clean(entry.get('message'))}") + f" [{clean(entry.get('code'))}]"
         )
-        lines += _labelled("next", [str(entry["next_step"])] if entry.get("next_step") else [], pen)
+        # A planner's hint is about a failover that has not happened.
+        lines += _labelled("next", [] if has_advice else formatting.sentences([entry.get("next_step")]), pen)
     durability = formatting.sentences(data.get("durability"))
     if durability:
         lines += ["", pen.bold("Fault tolerance"), *(f"    {clean(line)}" for line in durability)]

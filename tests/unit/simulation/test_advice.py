@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The advice leads to a whole cluster or to a request for consent. It is never refused, and never repeats for ever."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice import dry_runs, steps
+
+from . import history, seams
+from .scenario import PRIMARY, WITH_INCIDENTS, Fault, written
+from .search import search
+
+THREE, FIVE = written("Ax Ay Az", 1), written("Ax Ay Bx By Cx", 2)
+NO_MANAGER = Fault("kill_runs", "", lasts=math.inf, after=0.1)
+
+
+def lasting(kind, target=PRIMARY, value="", after=0.1):
+    return Fault(kind, target, value, math.inf, after)
+
+
+def lost(name):
+    return lasting("power_off", name, "host")
+
+
+def repaired(layout, *faults):
+    """Return the playbooks that were run, and the other instructions."""
+    found = history.run(dataclasses.replace(layout, faults=(NO_MANAGER, *faults)))
+    assert not found.failure, found.describe()
+    return found.actions
+
+
+@pytest.mark.parametrize("layout", [THREE, FIVE, dataclasses.replace(THREE, acknowledgement="witness")])
+def test_lost_primary_is_replaced_first(layout):
+    assert repaired(layout, lasting("power_off", value="host", after=3), lasting("stop_keeper", "db2"))[0] == "failover"
+
+
+def test_two_lost_hosts_lead_to_the_last_server():
+    taken = repaired(THREE, lost("db1"), lost("db2"))
+    assert taken[0].startswith("Start mysqld on db1, db2")
+    assert taken[-1] == "last_server -e mysql_ha_survivor=db3 -e mysql_ha_decided_by=YOUR_NAME"
+
+
+def test_emptied_primary_is_replaced_before_it_is_deployed():
+    taken = repaired(THREE, lasting("empty_disk", after=3))
+    assert taken[0].startswith("failover") and any(each.startswith("site") for each in taken[1:])
+
+
+def test_lost_primary_beside_a_member_out_of_service_has_a_way_out():
+    taken = repaired(THREE, lasting("take_out", "db2"), lasting("power_off", value="host", after=3))
+    assert taken[-1].startswith("last_server -e mysql_ha_survivor=db3")
+
+
+def test_reinstalled_replica_does_not_acknowledge_after_a_rollback():
+    assert not search([7_001_210]).failures
+
+
+def test_advice_that_does_not_ask_the_planner_is_refused():
+    def fail_over(_incident, why, **_options):
+        return steps.Step(steps.FAILOVER, why, "Fail over.")
+
+    with seams.applied([(dry_runs, "fail_over", fail_over)]):
+        found = history.run(dataclasses.replace(THREE, faults=(NO_MANAGER, lost("db1"), lost("db2"))))
+    assert found.code == "refused_advice"
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("count", [20, pytest.param(2000, marks=pytest.mark.long)])
+def test_advice_works_with_up_to_three_faults(count):
+    found = search(range(WITH_INCIDENTS, WITH_INCIDENTS + count))
+    assert not found.failures, found
