@@ -224,6 +224,7 @@ def _layouts() -> Iterator[Drill]:
             forced.mutants,
             needs,
             lab,
+            haproxy=name == standby.LAST_SERVER,
         )
     for name, each in witness.DRILLS.items():
         yield Drill(
@@ -252,10 +253,11 @@ def _data() -> Iterator[Drill]:
         yield Drill(
             name,
             each.description,
-            CONSISTENCY,
-            lambda o: damage.run(o.name, o.cases, o.mutant),
+            FAILOVER if name == "repair" else CONSISTENCY,
+            lambda o: damage.run(o.name, o.cases, o.mutant, o.seed),
             (*each.cases, *each.topologies),
             each.mutants,
+            options=_SEED if name == "repair" else {},
             extra_cases=each.topologies,
             haproxy=True,
         )

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster, read_status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.cluster import Cluster, read_snapshot
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
     PRESENT,
     RECOVERED,
@@ -74,7 +74,7 @@ class InnoDBCluster:
         return run.converge(self._cluster, desired, ExecutionOptions(self.access.replication.password))
 
     def observe(self) -> status.Status:
-        return read_status(self._cluster, within=3.0)
+        return status.judge(read_snapshot(self._cluster, within=3.0))
 
     def primary(self) -> tuple[str, str]:
         """Return the primary's name and server UUID."""

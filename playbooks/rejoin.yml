@@ -21,9 +21,37 @@
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
+  vars_files: [vars/connection.yml]
   tasks:
+    - name: Accept the loss of a server that is gone
+      run_once: true
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_given_up') | length > 0
+      module_defaults:
+        group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
+      block:
+        - name: Record the loss, if the server of a withdrawn proof does not answer
+          lossless.mysql_ha.mysql_member:
+            name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_returning') }}"
+            state: given_up
+            given_up: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_given_up') }}"
+            replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
+          register: rejoin_loss
+
+        - name: Leave out its host
+          ansible.builtin.add_host:
+            name: "{{ inventory_hostname }}"
+            groups: [lossless_gone]
+          changed_when: false
+          when: rejoin_loss.gone
+
+        - name: Say that the loss is accepted
+          ansible.builtin.debug:
+            msg: The loss is accepted. The server does not answer; if it returns, run the playbook lossless.mysql_ha.repair.
+          when: rejoin_loss.gone
+
     - name: Check that the server is a member
       run_once: true
+      when: groups.lossless_gone is undefined
       ansible.builtin.assert:
         that: >-
           lookup('lossless.mysql_ha.value', 'mysql_ha_returning')
@@ -34,7 +62,7 @@
         quiet: true
 
 - name: Rejoin the server
-  hosts: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_returning') or [] }}"
+  hosts: "{{ [] if groups.lossless_gone is defined else lookup('lossless.mysql_ha.value', 'mysql_ha_returning') or [] }}"
   gather_facts: false
   become: true
   any_errors_fatal: true

@@ -19,6 +19,7 @@ from drills.damage.stage import HEALED_WITHIN, Stage, UnmetError
 from drills.damage.topologies import Group, SemiSync, Topology
 from drills.errors import RUN_ERRORS
 from drills.group.judge import kept
+from drills.incidents import cases as incidents
 from drills.ledger import check_ledger
 from harness import manager
 
@@ -85,8 +86,22 @@ DRILLS = {
             ),
         },
     ),
+    "repair": Drill(
+        "The advice works, and the playbook repair ends each incident or asks for consent",
+        (incidents.pairs, incidents.two_hosts_lost),
+        (incidents.emptied_primary, incidents.duplicate_uuid, incidents.account_change, incidents.full_replica),
+        {
+            "no_way_out": Mutant(
+                "two_hosts_lost", "advised", manager.UNIT, "advice/steps.py", "if other is None:", "if True:"
+            ),
+        },
+    ),
 }
 TITLES = {
+    "advised": "The status has the next step",
+    "checked": "Check mode changes nothing",
+    "repaired": "The playbook repair succeeds",
+    "resumed": "Writes resume without an operator",
     "reported": "The status names what is wrong",
     "named": "The page check names the file and the page",
     "quiet": "No damage is reported",
@@ -105,8 +120,8 @@ TITLES = {
 }
 
 
-def _round(topology: Topology, mutant: Mutant | None, case: Case) -> Outcome:
-    stage = Stage(topology, mutant)
+def _round(topology: Topology, mutant: Mutant | None, seed: int, case: Case) -> Outcome:
+    stage = Stage(topology, mutant, seed)
     try:
         stage.prepare()
         with contextlib.suppress(UnmetError), topology.writer() as writer:
@@ -122,14 +137,14 @@ def _round(topology: Topology, mutant: Mutant | None, case: Case) -> Outcome:
     return stage.checks, {}
 
 
-def run(name: str, asked: Sequence[str], mutant: str) -> int:
+def run(name: str, asked: Sequence[str], mutant: str, seed: int = 0) -> int:
     """Run the drill and return the exit status: 0 if all checks pass."""
     drill, topology, began_at = DRILLS[name], Group() if GROUP_CASE in asked else SemiSync(), time.time()
     every, defect = drill.cases, drill.mutants.get(mutant)
     usual = [each.__name__ for each in drill.in_both] if GROUP_CASE in asked else list(every)
     names = [each for each in asked if each in every] or ([defect.drill] if defect else usual)
     version = topology.cluster.hosts.sql(topology.cluster.access.members[0].name, "SELECT VERSION()")
-    play = functools.partial(_round, topology, defect)
+    play = functools.partial(_round, topology, defect, seed)
     rounds = [run_case(each, functools.partial(play, every[each]), TITLES, every[each].__doc__ or "") for each in names]
     about = {"scenario": name, "description": drill.description, "all_cases": usual, "mutant": mutant}
     return write_report(rounds, TITLES, server_version=version, began_at=began_at, **about)

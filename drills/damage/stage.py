@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import random
 from collections.abc import Callable, Iterator
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.housekeeping import rebuilds
@@ -24,8 +25,8 @@ _PAGE_SIZE = 16384
 class Stage:
     """``checks``: the results so far."""
 
-    def __init__(self, topology: Topology, mutant: Mutant | None) -> None:
-        self.topology, self._mutant = topology, mutant
+    def __init__(self, topology: Topology, mutant: Mutant | None, seed: int = 0) -> None:
+        self.topology, self._mutant, self.chance = topology, mutant, random.Random(seed)
         self.hosts, self.manager, self.playbooks = topology.cluster.hosts, topology.manager, topology.playbooks
         self.names = [each.name for each in topology.cluster.access.members]
         self.checks: list[Check] = []

@@ -104,7 +104,7 @@ def backlog(stage: Stage) -> Sequence[Check]:
     stage.seconds_until("an election", lambda: stage.status()["primary"] in secondaries)
     stage.until_reported(stage.status()["primary"], "it was elected")
     seen = stage.status()
-    advice = seen["group"]["next_step"].startswith(f"Wait for {seen['primary']} to apply its backlog")
+    advice = f"Wait for {seen['primary']} to apply its backlog" in seen["advice"]["text"]
     for name in secondaries:
         stage.hosts.heal(name, "applier_held")
     return [equal("reported", (seen["writes"]["state"], advice), ("closed", True))]

@@ -10,10 +10,14 @@ from functools import partial
 from drills.core import manual
 from drills.core.checks import Check
 from drills.standby.stage import LOAD, OPERATOR, Stage, commits_since, eventually, expect
-from harness.manager import CONTROL_HOST, Manager
+from harness.manager import APPLICATION_HOST, CONTROL_HOST, Manager
 from harness.writer import Writer
 
 _SECTION = "Only one server is left"
+_PROMOTED_AT = (
+    "SELECT UNIX_TIMESTAMP(MIN(written_at)) FROM lossless_ha.term WHERE term = (SELECT MAX(term) FROM lossless_ha.term)"
+)
+_FOLLOWS_WITHIN = 3.0
 
 
 def _run_alone(stage: Stage, survivor: str, writer: Writer) -> Iterator[Check]:
@@ -66,8 +70,38 @@ def replica_survives(stage: Stage) -> Iterator[Check]:
     yield eventually("fenced", lambda: [] if offline() == "1" else [f"{old} is not fenced"], 90)
     stage.hosts.heal(survivor, "replication_cut")
     yield eventually("returned", lambda: [] if offline() == "0" else [f"{old} has not restarted"])
-    files = []
+    yield from _give_up(stage, survivor, [old, *others])
+
+
+def both_sides_reachable(stage: Stage) -> Iterator[Check]:
+    """The old primary keeps a replica and its lease. Only the application host reaches both sides."""
+    old, (survivor, *others), by_vip = _begin(stage)
+    reach, prefix = stage.cluster.access, stage.hosts.network_of(APPLICATION_HOST)
+    by_proxy = stage.start(partial(Writer, reach, prefix=prefix, load=LOAD, endpoint=reach.haproxy_writer))
+    old_uuid = stage.hosts.sql(old, "SELECT @@server_uuid")
+    stage.hosts.inject(survivor, "replication_cut")
     for name in (old, *others):
+        stage.hosts.inject(name, "cut", {"peer": CONTROL_HOST})
+    stage.playbooks.run(*manual.playbook(_SECTION, server=survivor, name=OPERATOR))
+    promoted_at = float(stage.hosts.sql(survivor, _PROMOTED_AT))
+    for route, writer in (("HAProxy", by_proxy), ("the VIP", by_vip)):
+        commits = commits_since(writer, promoted_at + _FOLLOWS_WITHIN)
+        late = [line for line in commits if line["server_uuid"] == old_uuid]
+        yield expect("one_route", not late, f"{len(late)} of {len(commits)} commits through {route} went to {old}")
+    forced = [each["new_primary"] for each in Manager(stage.cluster).history() if each["trigger"] == "forced"]
+    yield expect("promoted", forced[:1] == [survivor], "the history has the forced promotion")
+    stage.hosts.heal()
+    yield eventually(
+        "returned",
+        lambda: [] if stage.hosts.sql(old, "SELECT @@super_read_only AND NOT @@offline_mode") == "1" else [old],
+        90,
+    )
+    yield from _give_up(stage, survivor, [old, *others])
+
+
+def _give_up(stage: Stage, survivor: str, returned: list[str]) -> Iterator[Check]:
+    files = []
+    for name in returned:
         refusal = stage.playbooks.attempt(*manual.playbook(_SECTION, 2, server=name)).output
         gtids, archive = re.search(r"refusing to discard (\S+):", refusal), re.search(r"rows in (/[^\s,]+)", refusal)
         yield expect("kept", gtids and archive, f"on {name}")
@@ -78,4 +112,8 @@ def replica_survives(stage: Stage) -> Iterator[Check]:
     yield stage.check_rows(survivor, stage.reported_rows(files))
 
 
-CASES = {"primary_survives": primary_survives, "replica_survives": replica_survives}
+CASES = {
+    "primary_survives": primary_survives,
+    "replica_survives": replica_survives,
+    "both_sides_reachable": both_sides_reachable,
+}

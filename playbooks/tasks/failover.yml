@@ -22,6 +22,7 @@
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
         long_writers: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_long_writers') }}"
         warm_up_timeout: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_warm_up_timeout') }}"
+        lease_wait: "{{ lookup('lossless.mysql_ha.derived', 'detection').lease_wait }}"
         # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"
         replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
@@ -38,6 +39,7 @@
     # A failure here does not change the outcome of the failover.
     - name: Read the topology afterwards
       lossless.mysql_ha.mysql_topology_info:
+        advice: "{{ lookup('lossless.mysql_ha.derived', 'advice') }}"
       register: mysql_ha_topology
       failed_when: false
 

@@ -9,6 +9,7 @@
     # A failure here does not change the outcome of the switchover.
     - name: Read the topology afterwards
       lossless.mysql_ha.mysql_topology_info:
+        advice: "{{ lookup('lossless.mysql_ha.derived', 'advice') }}"
       register: mysql_ha_topology
       failed_when: false
 

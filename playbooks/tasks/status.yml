@@ -2,6 +2,7 @@
 # Shows the cluster status and writes it as a report. Variables: status_name, status_title.
 - name: Read the topology
   lossless.mysql_ha.mysql_topology_info:
+    advice: "{{ lookup('lossless.mysql_ha.derived', 'advice') }}"
   register: mysql_ha_topology
 
 - name: Show the topology

@@ -13,6 +13,9 @@ argument_specs:
   status:
     short_description: Show the cluster status
     options: {}
+  repair:
+    short_description: Take the steps that lose no data, until the cluster is healthy
+    options: {}
   support_bundle:
     short_description: Collect the status, settings and logs of all hosts
     options: {}

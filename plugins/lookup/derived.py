@@ -77,6 +77,11 @@ class LookupModule(LookupBase):
     def detection(self) -> dict[str, Any]:
         return dataclasses.asdict(derive(self._value("mysql_ha_failure_timeout")))
 
+    def advice(self) -> dict[str, Any]:
+        names = {"acknowledgements": "wait_for_replica_count"}
+        options = ("acknowledgements", "survive", "lower_k", "replication_user_prefix", "journal_directory")
+        return {option: self._value(f"mysql_ha_{names.get(option, option)}") for option in options}
+
     def heartbeat_period(self) -> float:
         """Return the heartbeat period of the role replication, for every other task that connects a replica."""
         name = "replication_heartbeat_period"

@@ -96,6 +96,7 @@ GROUP_VARIABLES = {
 }
 SAMPLE_ABOVE = 500
 _IS_GROUP = "mysql_ha_innodb_cluster"
+_LIMIT = "__limit_to_group"
 _TOPOLOGIES = {False: "semi_sync", True: "innodb_cluster"}
 _ONLY_LISTED = ("syntax", "listhosts", "listtasks", "listtags")
 
@@ -144,6 +145,9 @@ class LookupModule(LookupBase):
                 f"--limit {limit} excludes {', '.join(found)}, where this play must run. Nothing was done."
             )
         unreachable = variables["groups"].get("lossless_unreachable", ()) if self.get_option("reachable") else ()
+        # A playbook that imports another can limit its plays to a group, as --limit would.
+        if _LIMIT in variables and "inventory_hostname" not in variables:
+            found = [host for host in found if host in variables["groups"].get(variables[_LIMIT], ())]
         return [host for host in found if host not in unreachable]
 
     def _topology(self, manager: Any, variables: Mapping[str, Any], sampled_hosts: list[str]) -> str:

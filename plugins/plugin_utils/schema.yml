@@ -964,6 +964,9 @@ playbooks:
       mysql_ha_restart_primary: Allow a restart of the primary?
   status:
     description: Show the cluster status
+  repair:
+    description: Take the steps that lose no data, until the cluster is healthy
+    guarded: true
   support_bundle:
     description: Collect the status, settings and logs of all hosts
   uninstall:

@@ -127,6 +127,7 @@ def test_maintenance_jobs(tower):
         tower.launch(job)
     tower.launch("rolling_restart", mysql_ha_reboot="no")
     tower.launch("rebuild", mysql_ha_rebuild=min(set(tower.names) - {tower.cluster.primary().name}))
+    assert tower.launch("repair")["lossless_repair"]["verdict"] == "lossless"
     with pytest.raises(AssertionError, match="ca_step_out_of_order"):
         tower.launch("rotate_ca", mysql_ha_ca_step="switch")
 

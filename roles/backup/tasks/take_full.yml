@@ -18,6 +18,7 @@
         job: backup
         name: "{{ __backup_schedule.name }}"
         directory: "{{ backup_directory }}"
+        only_if_needed: "{{ __backup_only_if_needed | default(false) }}"
         progress_every: 15
       register: __backup_ended
 
