@@ -21,6 +21,9 @@ breaking_changes:
   - >-
     The role ``haproxy`` requires HAProxy 2.4 or later, because an older one cannot compare the members' terms. On RHEL 8, install a
     newer HAProxy before you run ``site`` or ``haproxy``.
+  - >-
+    A cluster in the manager's API has one next step instead of four. Read ``advice`` or the cluster's ``next_step`` instead of
+    ``writes.stall.next_step``, ``failover.next_step`` and ``group.next_step``.
 bugfixes:
   - The rollback of an interrupted switchover made a replica acknowledge that had been reinstalled since.
   - >-
