@@ -117,6 +117,7 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
         "silence",
         "catch_up",
         "fence",
+        "lease",
         "prepare",
         "block",
         "drain",
