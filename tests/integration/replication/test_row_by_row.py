@@ -109,8 +109,9 @@ def test_what_cannot_be_rolled_back_is_not_tried(pair, replica, statement, why):
 def test_error_is_that_of_the_failed_worker_and_not_of_one_that_it_stopped(replica, monkeypatch):
     """MySQL reports error 3030 only in a race, so the rows of the workers are given."""
     workers = (
-        "(VALUES ROW('', 1032, 'Worker 1 failed'), ROW('', 3030, 'Worker 2 failed'), ROW('', 0, ''))"
-        " AS workers (CHANNEL_NAME, LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE)"
+        "(VALUES ROW('', 1062, 'Worker 4 failed', 9), ROW('', 1032, 'Worker 1 failed', 8),"
+        " ROW('', 3030, 'Worker 2 failed', 7), ROW('', 0, '', 0)) AS workers"
+        " (CHANNEL_NAME, LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP)"
     )
     table = "performance_schema.replication_applier_status_by_worker"
     monkeypatch.setattr(repoint, "_READ", [(sql.replace(table, workers), values) for sql, values in repoint._READ])
