@@ -12,7 +12,7 @@ from typing import AbstractSet, Iterator, Optional
 from ..group import health, plan, preflight, stall, status
 from ..group import steps as planned
 from ..group.desired_state import FAILED_OVER, PRESENT, RECOVERED, SWITCHED_OVER, DesiredState
-from ..group.state import MULTI_PRIMARY, ONLINE, RECOVERING, Node, Snapshot
+from ..group.state import MULTI_PRIMARY, ONLINE, RECOVERING, Accounts, Instance, Metadata, Node, Snapshot
 from ..refusal import Refusal
 from ..server.applier_errors import describe_failure
 from . import hosts, steps
@@ -32,9 +32,29 @@ def advise(snapshot: Snapshot, lost: AbstractSet[str] = frozenset()) -> Advice:
     return Advice(found, otherwise, is_outage)
 
 
+def _as_deployed(snapshot: Snapshot) -> Snapshot:
+    """Add what the planner needs and a status does not read: the accounts, and for the manager the metadata.
+
+    Both are taken to be as ``site`` leaves them, unless a member's service reports that it is not registered.
+    """
+    nodes, metadata = snapshot.nodes.values(), None
+    listed_nodes = [each for each in nodes if each.server.in_group and not health.is_unregistered(each)]
+    if listed_nodes and not any(each.metadata for each in nodes):
+        instances = tuple(Instance(each.uuid, each.address, name=each.name) for each in listed_nodes)
+        first = listed_nodes[0]
+        metadata = Metadata(preflight.NEWEST_METADATA, snapshot.cluster, first.group_name, first.mode, instances)
+    unlocked = {each.recovery_user: False for each in nodes}
+
+    def completed(node: Node) -> Node:
+        accounts = node.accounts if node.accounts.locked else Accounts(unlocked, recovery_user=node.recovery_user)
+        return dataclasses.replace(node, accounts=accounts, metadata=node.metadata or metadata)
+
+    return dataclasses.replace(snapshot, nodes={each.name: completed(each) for each in nodes})
+
+
 class _Rules:
     def __init__(self, snapshot: Snapshot, lost: AbstractSet[str]) -> None:
-        self._snapshot, self._lost = snapshot, lost
+        self._snapshot, self._planned, self._lost = snapshot, _as_deployed(snapshot), lost
         self.status = status.judge(snapshot)
         self._nodes = list(snapshot.nodes.values())
         self._primary = self.status.primary.node if self.status.primary else None
@@ -54,7 +74,7 @@ class _Rules:
         return (urgent, *rest) if urgent else rest
 
     def _decide(self, desired: DesiredState) -> Optional[plan.Plan]:
-        found = plan.decide(self._snapshot, desired, "")
+        found = plan.decide(self._planned, desired, "")
         return None if isinstance(found, Refusal) else found
 
     # --- a group with quorum that takes no writes --------------------------------------------------------------------
@@ -138,7 +158,7 @@ class _Rules:
     def _recovery(self, outside: list[Node]) -> Iterator[Step]:
         names, runs = [each.name for each in outside], self._snapshot.source is not None
         why = f"{listed(names)} is not online." if runs else self.status.text
-        found = plan.decide(self._snapshot, DesiredState(RECOVERED), "")
+        found = plan.decide(self._planned, DesiredState(RECOVERED), "")
         if isinstance(found, Refusal):
             yield self._with_consent(names, why) or steps.by_hand(found.reasons[0])
             return
