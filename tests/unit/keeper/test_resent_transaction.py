@@ -43,11 +43,11 @@ def replica(tmp_path):
 
 
 def test_each_further_attempt_gets_more_time(replica):
-    assert [replica.poll() for _ in range(9)] == [4, 30, 4, 120, 4, 480, 4, 480, 4]
+    assert [replica.poll() for _poll in range(9)] == [4, 30, 4, 120, 4, 480, 4, 480, 4]
 
 
 def test_idle_receiver_is_left_alone(replica):
-    assert {replica.poll(reconnected=False) for _ in range(5)} == {4}
+    assert {replica.poll(reconnected=False) for _poll in range(5)} == {4}
     replica.last = "a:2"
     assert (replica.poll(), replica.ended) == (4, 0)
 
@@ -55,9 +55,9 @@ def test_idle_receiver_is_left_alone(replica):
 def test_new_transaction_ends_the_patient_connection(replica):
     assert (replica.poll(), replica.poll()) == (4, 30)
     replica.last = "a:2"
-    assert [replica.poll() for _ in range(4)] == [4, 4, 4, 30] and replica.ended == 1
+    assert [replica.poll() for _poll in range(4)] == [4, 4, 4, 30] and replica.ended == 1
 
 
 def test_timeout_is_restored_if_the_source_accepts_no_connection(replica):
     assert (replica.poll(), replica.poll()) == (4, 30)
-    assert [replica.poll(reconnected=False) for _ in range(5)] == [30, 30, 30, 4, 4]
+    assert [replica.poll(reconnected=False) for _poll in range(5)] == [30, 30, 30, 4, 4]
