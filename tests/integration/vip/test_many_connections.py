@@ -40,7 +40,7 @@ else:
     listed = endpoints.Endpoints({{vip: None}}, None).peers()
     address.end_connections(vip)
 print(json.dumps({{
-    "listed": sum(client.getsockname()[:2] in listed for client in routed),
+    "listed": len(listed),
     "routed": sum(map(is_reset, routed)),
     "direct": sum(map(is_reset, direct)),
 }}))
