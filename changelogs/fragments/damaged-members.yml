@@ -12,7 +12,7 @@ minor_changes:
   - >-
     The status is CRITICAL as soon as every applier has stopped with an error, and names the GTID, the table and the error. Semi-sync replicas
     and restores apply such a transaction row by row, which passes MySQL bug 115741. Otherwise ``failover`` can archive and skip it, with
-    ``mysql_ha_skip_transaction``. With semi-sync, the catalogue claims no PITR across it, and a full backup starts.
+    ``mysql_ha_skip_transaction``. The catalogue claims no PITR across it, and a full backup starts.
     Run ``site`` and ``backup`` for this.
   - The alert ``MemberDamaged``, and the metrics ``mysql_ha_member_damaged`` and ``mysql_ha_member_pages_checked_time_seconds``.
 breaking_changes:

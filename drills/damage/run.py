@@ -74,8 +74,8 @@ DRILLS = {
     ),
     "poison_transaction": Drill(
         "A transaction stops every applier: it is applied row by row, or reported and repaired, or skipped",
-        (poison.unappliable,),
-        (poison.pitr_gap, poison.hash_scan, poison.hash_scan_and_crash, poison.skipped, poison.two_skipped),
+        (poison.unappliable, poison.pitr_gap),
+        (poison.hash_scan, poison.hash_scan_and_crash, poison.skipped, poison.two_skipped),
         {
             "stays_calm": Mutant(
                 "unappliable",

@@ -21,11 +21,15 @@ CONFIRM_AFTER = 20.0
 
 
 class Reading(NamedTuple):
-    """What one member says. ``failed``, ``skipped``: the commit time of each such transaction, by its GTID."""
+    """What one member says, with the commit time of each transaction by its GTID.
+
+    ``failed``: its applier has stopped there. ``recorded``: an operator has skipped it, or a group has lost its other
+    members to it.
+    """
 
     executed: GtidSet
     failed: Mapping[str, float]
-    skipped: Mapping[str, float]
+    recorded: Mapping[str, float]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,7 +48,7 @@ class Suspects:
         found = [
             each for each in self.by_gtid.values() if each.gtid in failing and now - each.noticed_at >= CONFIRM_AFTER
         ]
-        return found + [Unappliable(gtid, at, now) for each in readings for gtid, at in each.skipped.items()]
+        return found + [Unappliable(gtid, at, now) for each in readings for gtid, at in each.recorded.items()]
 
 
 def _holders(gtid: str, readings: Sequence[Reading]) -> int:

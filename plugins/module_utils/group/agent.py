@@ -37,6 +37,7 @@ from . import (
     recovery,
     service_report,
     settings,
+    unappliable,
     unproven_restart,
 )
 from .config import Config
@@ -307,6 +308,8 @@ class Agent:
             metadata.set_hidden_for_lag(self._session(), uuid, hidden, within=_WITHIN)
             member = seen.by_uuid(uuid)
             self._log(f"{member.name if member else uuid} {'leaves' if hidden else 'returns to'} Router's rotation")
+        for gtid in unappliable.record(self._session(), own, seen, self._peers, within=_WITHIN):
+            self._log(f"no other member can apply {gtid}")
         if own.mode == SINGLE_PRIMARY:
             self._note(
                 "events", "; ".join(event_states.follow_primary(self._session(), heartbeat.SERVES, within=_WITHIN))

@@ -16,6 +16,11 @@ FIRST_FAILED_WORKER = f"""SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE
     FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' AND {HAS_OWN_ERROR}
     ORDER BY APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP LIMIT 1"""
 """Several workers may fail at once, and MySQL names the last. The applier resumes at the first transaction."""
+FAILED_TRANSACTIONS = (
+    "SELECT APPLYING_TRANSACTION AS gtid, UNIX_TIMESTAMP(APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) AS at"
+    " FROM performance_schema.replication_applier_status_by_worker"
+    f" WHERE {HAS_OWN_ERROR} AND APPLYING_TRANSACTION LIKE '%:%'"
+)
 _TRANSACTION = re.compile(r"failed executing transaction '([^']+)'")
 _ROW_EVENT = re.compile(r"Could not execute \w+ event on table (.+?);.*?Error_code: (\d+)", re.DOTALL)
 

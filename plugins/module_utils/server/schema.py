@@ -20,6 +20,8 @@ from .session import Row, Session, Statement, StatementFailed, get_dialect
 from .state import GIVEN_UP, VERIFIED, WITHDRAWN, Heartbeat, Member, Rejoin, TermRow
 
 SCHEMA = "lossless_ha"
+UNAPPLIABLE_TABLE = f"{SCHEMA}.unappliable_transaction"
+"""Written by the group service (``group/unappliable.py``), and read by the binlog archiver."""
 
 CREATE = (
     f"CREATE DATABASE IF NOT EXISTS {SCHEMA} CHARACTER SET utf8mb4",

@@ -38,7 +38,7 @@ def test_failure_is_recorded_only_if_it_lasts_on_every_replica(later, is_recorde
 
 
 def test_skip_is_recorded_at_once():
-    assert Suspects().confirmed([AHEAD._replace(skipped={GTID: 5.0})], 100) == [Unappliable(GTID, 5.0, 100)]
+    assert Suspects().confirmed([AHEAD._replace(recorded={GTID: 5.0})], 100) == [Unappliable(GTID, 5.0, 100)]
 
 
 def test_gap_lasts_until_the_next_backup_or_a_verification_that_passes_it():

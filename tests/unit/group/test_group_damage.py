@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+from unittest import mock
+
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import health, steps, switchover
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import health, steps, switchover, unappliable
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.plan import decide
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import ServiceReport
@@ -64,3 +66,24 @@ def test_rebuild_takes_one_working_member_at_a_time_and_waits_for_none_that_has_
     plan = decide(seen(*members), DesiredState(expendable=both, rebuild=both), GROUP)
     assert [each.on for each in plan.steps if isinstance(each, steps.Clone)] == cloned
     assert [each.on for each in plan.steps if isinstance(each, steps.Stop)] == cloned
+
+
+STUCK = f"{GROUP}:1000"
+
+
+@pytest.mark.parametrize(
+    ("failed", "stuck", "known", "recorded"),
+    [
+        pytest.param((2, 3), STUCK, [], True, id="on all others"),
+        pytest.param((2,), STUCK, [], False, id="another member may apply it"),
+        pytest.param((2, 3), f"{GROUP}:1", [], False, id="another member has applied it"),
+        pytest.param((2, 3), STUCK, [{"gtid": STUCK}], False, id="recorded before"),
+    ],
+)
+def test_primary_records_a_transaction_that_stops_all_others_once(failed, stuck, known, recorded):
+    snapshot = seen(*(node(n, view=ALL, applier_failed=n in failed) for n in ALL))
+    primary, peers = mock.Mock(), mock.Mock()
+    primary.query.return_value = known
+    peers.on_each.return_value = {"db2": [{"gtid": stuck, "at": 5.0}], "db3": None}
+    assert unappliable.record(primary, snapshot.nodes["db1"], snapshot, peers, within=1) == [stuck] * recorded
+    assert [call.args[1] for call in primary.execute.call_args_list] == [(stuck, 5.0)] * recorded

@@ -15,7 +15,7 @@ from ...errors import HaError
 from ...gtid import GtidSet
 from ...mysql_errors import ER
 from ...server import binlog_listing, schema, skipped_transactions
-from ...server.applier_errors import HAS_OWN_ERROR
+from ...server.applier_errors import FAILED_TRANSACTIONS
 from ...server.pool import in_parallel
 from ...server.read import IN_QUORUM
 from ...server.session import ConnectFailed, Row, StatementFailed
@@ -45,13 +45,11 @@ _MIGRATES = (
     f" WHERE CHANNEL_NAME = '{MIGRATION_CHANNEL}' AND SERVICE_STATE = 'ON'"
 )
 _APPLIERS = {
-    "replication_applier_status_by_worker": "SELECT APPLYING_TRANSACTION AS gtid,"
-    " UNIX_TIMESTAMP(APPLYING_TRANSACTION_ORIGINAL_COMMIT_TIMESTAMP) AS at"
-    " FROM performance_schema.replication_applier_status_by_worker"
-    f" WHERE {HAS_OWN_ERROR} AND APPLYING_TRANSACTION LIKE '%:%'",
+    "replication_applier_status_by_worker": FAILED_TRANSACTIONS,
     "skipped_transaction": f"SELECT gtid, committed_at AS at FROM {skipped_transactions.TABLE}",
+    "unappliable_transaction": f"SELECT gtid, committed_at AS at FROM {schema.UNAPPLIABLE_TABLE}",
 }
-"""The queries for the failed and the skipped transactions, by their table."""
+"""The queries for the failed, the skipped and the unappliable transactions, by their table."""
 _VISIBLE = (
     "SELECT TABLE_NAME AS name FROM information_schema.TABLES"
     f" WHERE TABLE_SCHEMA IN ('performance_schema', '{schema.SCHEMA}')"
@@ -212,7 +210,7 @@ class Connection(abc.ABC):
         return admission.objection(self.member.name, str(facts["uuid"]), GtidSet.parse(str(facts["executed"])))
 
     def appliers(self) -> Reading:
-        """Read the transactions at which an applier has stopped, and those that an operator has skipped.
+        """Read the transactions at which an applier has stopped, and those that are recorded as unappliable.
 
         :raises HaError: a statement failed.
         """
@@ -220,8 +218,9 @@ class Connection(abc.ABC):
         answers = (
             self._session.query(sql, within=WITHIN) if name in visible else () for name, sql in _APPLIERS.items()
         )
-        failed, skipped = ({str(row["gtid"]): float(row["at"]) for row in rows} for rows in answers)
-        return Reading(GtidSet.parse(str(self._session.one(_FACTS, within=WITHIN)["executed"])), failed, skipped)
+        failed, skipped, of_group = ({str(row["gtid"]): float(row["at"]) for row in rows} for rows in answers)
+        executed = GtidSet.parse(str(self._session.one(_FACTS, within=WITHIN)["executed"]))
+        return Reading(executed, failed, {**skipped, **of_group})
 
     def _channel(self, query: str) -> Row:
         """Read the state of a channel; empty if there is none, or if the account may not see it."""
