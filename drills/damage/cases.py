@@ -21,6 +21,9 @@ def bad_page(stage: Stage) -> None:
         run = stage.playbooks.attempt("consistency", mysql_ha_consistency_modes="pages")
         stage.expect("named", place, lambda: run.status and f"{name} is damaged: {place}" in run.output)
     stage.expect_healed(name, cloned)
+    if "group" not in stage.manager.status():
+        history = " ".join(stage.hosts.run("control1", "mysql-ha", "history").split())
+        stage.expect("named", "in the history", lambda: place in history)
 
 
 def crashing_applier(stage: Stage) -> None:

@@ -18,6 +18,7 @@ from ..replication.member import Request
 from ..replication.run import Report
 from ..replication.situation import DesiredState
 from ..replication.steps import WaitVerified
+from ..server.state import AUTOMATIC_REBUILD
 from ..topology import witnesses
 from .config import ClusterConfig
 from .history import MANAGER, History
@@ -92,6 +93,15 @@ class MemberOperation:
     def request(self) -> Request:
         """Return the replication request. Its reason names the requester and goes into the membership record."""
         return Request(self.operation, self.member, f"{self.reason or 'maintenance'} ({self.by})")
+
+
+class AutomaticRebuild(MemberOperation):
+    """Takes a damaged member out of service. The reason in the history names the damage."""
+
+    @property
+    def request(self) -> Request:
+        """Return the request with the fixed reason for which the member's host rebuilds it."""
+        return Request(self.operation, self.member, AUTOMATIC_REBUILD)
 
 
 class Maintenance:

@@ -10,21 +10,21 @@ from typing import Callable, Sequence
 from ..errors import HaError
 from ..replication.member import BRING_BACK, FOLLOW, START, TAKE_OUT
 from ..replication.reopen import REOPEN
-from ..server.state import AUTOMATIC_REBUILD
 from ..services.service_log import INFO, WARNING
 from . import auto_repair, policy, verdict
 from .config import ClusterConfig
 from .fence import fence_old_primary
 from .history import MANAGER, History
-from .maintenance import IsDue, Maintenance, MemberOperation
+from .maintenance import AutomaticRebuild, IsDue, Maintenance, MemberOperation
 from .policy import Situation
 from .recover import Cause
 from .repointer import Repointer
+from .sample import Sample
 from .verdict import Tick, Verdict
 from .watched_cluster import Claims, WatchedCluster
 
 _REGISTER = (BRING_BACK, MANAGER, "it rejoined")
-_REBUILD = (TAKE_OUT, MANAGER, AUTOMATIC_REBUILD.removesuffix(f" ({MANAGER})"))
+_REBUILD = (TAKE_OUT, MANAGER, "it is rebuilt automatically")
 _AFTER_REBUILD = (BRING_BACK, MANAGER, "its rebuild has ended")
 _START = (START, MANAGER, "its receiver had stopped with an error")
 _DISABLE_SOURCE_SEMI_SYNC = (START, MANAGER, "it had source-side semi-sync enabled")
@@ -88,7 +88,9 @@ class Repairs:
         if not due or self._failover_holds(cluster, now):
             return
         if self._claims.take(cluster.config.name, self._claims.operations):
-            asked = MemberOperation(due[0], *back[due[0]])
+            asked, sample = MemberOperation(due[0], *back[due[0]]), tick.answers.get(due[0])
+            if asked.operation == TAKE_OUT and isinstance(sample, Sample):
+                asked = AutomaticRebuild(asked.member, TAKE_OUT, MANAGER, f"{asked.reason}, because {sample.damage}")
             self._submit(functools.partial(self._bring_back, cluster, asked))
 
     def _bring_back(self, cluster: WatchedCluster, asked: MemberOperation) -> None:
