@@ -120,6 +120,10 @@ class _Rules:
             return self._fail_over(stalled.name, why)
         if hung := listed(f"{each.name} ({each.disk_stalled})" for each in nodes if each.disk_stalled):
             return Step(FIX, "", f"Repair the storage of {hung}. A member that has left then rejoins by itself.")
+        if stalled and (joining := listed(health.may_block_commits(stalled, self._snapshot))):
+            return Step(
+                WAIT, why, f"Wait for {joining} to join. Until then, the group may lack a majority for commits."
+            )
         if stalled:
             how = (
                 f"No other member can take over. To see what commits wait for, run on {stalled.name}: SHOW PROCESSLIST."

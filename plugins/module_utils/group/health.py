@@ -24,6 +24,8 @@ DISK_FULL_GRACE = 2.0
 NO_FREE_CONNECTION = "max_connections is reached, so new clients get error 1040"
 REPORT_GRACE = 30.0
 """Seconds after the start of a server for which a recovery waits for the report of its group service."""
+JOIN_GRACE = 75.0
+"""Seconds for two attempts to join. MySQL gives up each after 30 s, and then pauses for 5 s."""
 QUORUM_GRACE = 10.0
 """Seconds in which members that are all running may find each other again after a network partition.
 
@@ -55,6 +57,17 @@ def stopped_for(node: Node) -> float:
     """Return the age of the newest heartbeat if this member has written it, and its service runs. Otherwise 0."""
     wrote_last = node.report and node.heartbeats and node.heartbeats[-1].server_uuid == node.uuid
     return (heartbeat_age(node) or 0.0) if wrote_last else 0.0
+
+
+def may_block_commits(primary: Node, snapshot: Snapshot) -> list[str]:
+    """Return the members whose attempt to join may be why this primary has stopped committing.
+
+    A joining member counts for the majority before it is in the view. So a group of one commits nothing while an
+    attempt hangs.
+    """
+    if len(primary.view) > 1 or stopped_for(primary) > JOIN_GRACE:
+        return []
+    return [name for name, each in snapshot.nodes.items() if name != primary.name and not each.has_quorum]
 
 
 def is_unregistered(node: Node) -> bool:

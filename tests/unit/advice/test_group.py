@@ -8,7 +8,7 @@ import dataclasses
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.group import advise
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import Accounts
-from ansible_collections.lossless.mysql_ha.tests.unit.group.group_snapshots import changed, node, seen
+from ansible_collections.lossless.mysql_ha.tests.unit.group.group_snapshots import beat, changed, node, seen
 
 PLAYBOOK, MANAGER = {"accounts": Accounts()}, {"accounts": Accounts(), "metadata": None}
 
@@ -28,3 +28,12 @@ def test_stopped_members_are_recovered(nodes, lost, is_automatic, unread):
     )
     found = advise(seen(*read, silent=lost), {f"db{number}" for number in lost})
     assert (found.steps[0].action, found.steps[0].is_automatic) == ("recover_cluster", is_automatic)
+
+
+@pytest.mark.parametrize(
+    ("stalled_for", "others", "action"), [(20, (2, 3), "wait"), (200, (2, 3), "fix"), (20, (), "fix")]
+)
+def test_group_of_one_that_does_not_commit_waits_for_a_join_but_not_for_ever(stalled_for, others, action):
+    primary = node(1, view={1: "ONLINE"}, heartbeats=beat(1, stalled_for))
+    found = advise(seen(primary, *(node(number, joining=True) for number in others)))
+    assert found.steps[0].action == action and ("db2, db3" in found.text) == (action == "wait")
