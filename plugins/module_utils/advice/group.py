@@ -109,9 +109,8 @@ class _Rules:
         primary, nodes = self._primary, self._nodes
         if any(map(health.is_unregistered, nodes)):
             return Step(DEPLOY, "The metadata are missing.", "Write them again, and bootstrap the Routers.")
-        if primary and primary.trouble and primary.trouble.next_step:
-            asked = primary.trouble.next_step == stall.fail_over(primary.name) and self._fail_over(primary.name, why)
-            return asked or Step(FIX, why, primary.trouble.next_step)
+        if primary and (step := self._for_trouble(primary, why)):
+            return step
         stalled = primary if self.status.state == status.NOT_WRITABLE else None
         stalled = stalled if stalled and health.commits(stalled) is False else None
         if stalled and not stalled.heartbeats:
@@ -137,6 +136,21 @@ class _Rules:
         ages = [n.server.clock - n.heartbeats[-1].written_at for n in nodes if n.has_quorum and n.heartbeats]
         is_mute = self.status.primary and not primary and min(ages, default=0) > health.LAGGING
         return self._fail_over(self.status.primary.name, why) if self.status.primary and is_mute else None
+
+    def _for_trouble(self, primary: Node, why: str) -> Optional[Step]:
+        """Return the step that the primary's group service asks for. Damage alone can wait for the other members."""
+        trouble = primary.trouble
+        if not trouble or not trouble.next_step:
+            return None
+        if trouble.next_step != stall.SWITCH_OVER:
+            return Step(WAIT if trouble.next_step == stall.AWAIT_END else FIX, why, trouble.next_step)
+        if primary.fitness.damage and not trouble.refuses_clients:
+            return None
+        why = f"{primary.name}: {sentence(trouble.cause)}"
+        return self._switch_over(why) or Step(FIX, why, "No other member can take over, so remove the cause.")
+
+    def _switch_over(self, why: str) -> Optional[Step]:
+        return Step(steps.SWITCHOVER, why, "Switch over.") if self._decide(DesiredState(SWITCHED_OVER)) else None
 
     def _fail_over(self, name: str, why: str) -> Optional[Step]:
         step = Step(steps.FAILOVER, why, "Fail over.", variables={"mysql_ha_replace_primary": name})
@@ -198,10 +212,8 @@ class _Rules:
     def _damage(self) -> Iterator[Step]:
         for node in (each for each in self._nodes if each.fitness.objection and each.state == ONLINE):
             why = f"{node.name}: {node.fitness.objection}."
-            if node is self._primary:
-                step = (
-                    Step(steps.SWITCHOVER, why, "Switch over.") if self._decide(DesiredState(SWITCHED_OVER)) else None
-                )
+            if node is self._primary and node.mode != MULTI_PRIMARY:
+                step = self._switch_over(why)
             else:
                 step = self._rebuild([node.name], why, _OVERWRITES.format(node.name) if node.fitness.differs else "")
             yield step or Step(FIX, why, "See docs/damage.md#if-no-copy-is-intact.", (node.name,))

@@ -20,6 +20,7 @@ ROUTER_SILENCE = 4.0
 _REROUTING = 3.0
 """Seconds by which a switchover starts early for Routers that are cut off: their polls wait for two timeouts."""
 SWITCH_OVER = "To move the primary now, run the playbook lossless.mysql_ha.switchover."
+AWAIT_END = "Wait for it to finish."
 
 
 def check_router(hosts: str) -> str:
@@ -85,7 +86,7 @@ def _excuse(before: Optional[Vitals], after: Vitals) -> Optional[Trouble]:
     if before and after.commits != before.commits:
         return Trouble("its heartbeat is overdue, but other transactions commit")
     if before and (progress := write_stall.progress(before.activity, after.activity)):
-        return Trouble(progress, "Wait for it to finish.")
+        return Trouble(progress, AWAIT_END)
     return None
 
 
