@@ -168,13 +168,22 @@ class _Rules:
         new = tuple(each.name for each in outside if metadata and not metadata.instance(each.uuid))
         if new and self._snapshot.source and self._decide(DesiredState(PRESENT)):
             yield Step(DEPLOY, f"{listed(new)} is not in the metadata.", "Add it to the cluster.", new)
-        if joining := [each.name for each in outside if each.state == RECOVERING and self._snapshot.source]:
+        runs, outside = self._snapshot.source is not None, [each for each in outside if each.name not in new]
+        # MySQL retries a failed recovery for minutes, and the member is RECOVERING all that time.
+        if failed := [each for each in outside if each.applier_failed and runs]:
+            failures = (
+                f"{n.name} cannot apply {what}." for n in failed for what in map(describe_failure, n.errors) if what
+            )
+            names = [each.name for each in failed]
+            yield self._overwrite(names, " ".join(dict.fromkeys(failures)) or f"{listed(names)} has an applier error.")
+        names = [each.name for each in outside if each not in failed]
+        if joining := [name for name in names if self._snapshot.nodes[name].state == RECOVERING and runs]:
             yield Step(WAIT, f"{listed(joining)} is catching up.", "Wait for that to end.", tuple(joining))
-        if outside := [each for each in outside if each.name not in (*new, *joining)]:
-            yield from self._recovery(outside)
+        if names := [name for name in names if name not in joining]:
+            yield from self._recovery(names)
 
-    def _recovery(self, outside: list[Node]) -> Iterator[Step]:
-        names, runs = [each.name for each in outside], self._snapshot.source is not None
+    def _recovery(self, names: list[str]) -> Iterator[Step]:
+        runs = self._snapshot.source is not None
         why = f"{listed(names)} is not online." if runs else self.status.text
         found = plan.decide(self._planned, DesiredState(RECOVERED), "")
         if isinstance(found, Refusal):
@@ -183,16 +192,14 @@ class _Rules:
         if any(isinstance(step, planned.Wait) for step in found.steps):
             yield Step(WAIT, why, "Wait until the group has settled.")
             return
-        failed = [each for each in outside if each.applier_failed and runs]
-        joining = {step.on for step in found.steps if isinstance(step, planned.Join)} - {each.name for each in failed}
+        joining = {step.on for step in found.steps if isinstance(step, planned.Join) and step.on in names}
         if joining or not runs:
             yield Step(RECOVER_CLUSTER, why, "Recover the cluster.")
         if runs and (unfit := [name for name in names if name not in joining]):
-            failures = (
-                f"{n.name} cannot apply {what}." for n in failed for what in map(describe_failure, n.errors) if what
-            )
-            why = " ".join(dict.fromkeys(failures)) or sentence(next(iter(found.warnings), why))
-            yield self._rebuild(unfit, why, _OVERWRITES.format(listed(unfit))) or Step(FIX, why, "", tuple(unfit))
+            yield self._overwrite(unfit, sentence(next(iter(found.warnings), why)))
+
+    def _overwrite(self, names: list[str], why: str) -> Step:
+        return self._rebuild(names, why, _OVERWRITES.format(listed(names))) or Step(FIX, why, "", tuple(names))
 
     def _with_consent(self, names: list[str], why: str) -> Optional[Step]:
         silent = self._snapshot.silent

@@ -71,3 +71,12 @@ def test_no_pair_of_faults_waits_for_an_operator(members, kinds):
 def test_trouble_of_the_primary_becomes_a_step(next_step, action):
     primary = node(1, view=ALL, report=ServiceReport(trouble=Trouble("its disk is slow", next_step)))
     assert advise(seen(primary, node(2, view=ALL), node(3, view=ALL))).steps[0].action == action
+
+
+@pytest.mark.parametrize("state", ["RECOVERING", "ERROR"])
+def test_member_whose_applier_has_failed_is_rebuilt_even_while_mysql_retries(state):
+    view = {1: "ONLINE", 2: "ONLINE", **({3: state} if state == "RECOVERING" else {})}
+    error = "Worker 1 failed executing transaction 'a:7'"
+    failed = node(3, view={**view, 3: state}, applier_failed=True, errors=(error,))
+    (step,) = advise(seen(node(1, view=view), node(2, view=view), failed)).steps
+    assert (step.action, step.why, step.is_automatic) == ("rebuild", "db3 cannot apply a:7.", False)
