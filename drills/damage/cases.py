@@ -111,10 +111,12 @@ def compressed_binlogs(stage: Stage) -> None:
     """A cron job compresses a replica's old binlogs. It is reported, and replicates again after a restart."""
     name = stage.replicas()[0]
     stage.hosts.sql(name, "FLUSH LOCAL BINARY LOGS; FLUSH LOCAL BINARY LOGS")
+    kept = stage.hosts.run(name, "tail", "-n", "1", f"{DATA}/binlog.index").rpartition("/")[2]
     stage.hosts.run(name, "sh", "-ec", f"cd {DATA}; head -n -1 binlog.index | xargs gzip; systemctl restart mysql")
-    stage.expect("reported", "binlogs_missing", lambda: "[binlogs_missing]" in stage.status_text(), NOTICED_WITHIN)
+    # A report from the middle of the compression names an earlier file.
+    advice = f"PURGE BINARY LOGS TO '{kept}'"
+    stage.expect("reported", advice, lambda: advice in " ".join(stage.status_text().split()), 2 * NOTICED_WITHIN)
     stage.expect("healed", f"{name} replicates", lambda: stage.topology.serves_reads(name), NOTICED_WITHIN)
-    advice = " ".join(stage.status_text().split()).partition("run on it: ")[2].partition(" [")[0]
     stage.hosts.sql(name, advice)
     stage.hosts.run(name, "sh", "-c", f"rm {DATA}/binlog.*.gz")
     stage.expect("healed", advice, lambda: "[binlogs_missing]" not in stage.status_text(), NOTICED_WITHIN)
