@@ -112,7 +112,7 @@ def compressed_binlogs(stage: Stage) -> None:
     name = stage.replicas()[0]
     stage.hosts.sql(name, "FLUSH LOCAL BINARY LOGS; FLUSH LOCAL BINARY LOGS")
     kept = stage.hosts.run(name, "tail", "-n", "1", f"{DATA}/binlog.index").rpartition("/")[2]
-    stage.hosts.run(name, "sh", "-ec", f"cd {DATA}; head -n -1 binlog.index | xargs gzip; systemctl restart mysql")
+    stage.hosts.run(name, "sh", "-ec", f"cd {DATA}; head -n -1 binlog.index | xargs gzip -f; systemctl restart mysql")
     # A report from the middle of the compression names an earlier file.
     advice = f"PURGE BINARY LOGS TO '{kept}'"
     stage.expect("reported", advice, lambda: advice in " ".join(stage.status_text().split()), 2 * NOTICED_WITHIN)
