@@ -49,7 +49,7 @@ class SchemaRepair:
         # After restarts, only the binlog tells a dropped schema from an interrupted first deployment.
         is_evident |= primary.term is None and bool(primary.executed) and primary.super_read_only and traces != Traces()
         # A dump from the same primary leaves a plausible record, but in a newer table. So does OPTIMIZE TABLE.
-        if not is_evident and not (primary.term and traces.changed_at > primary.term.written_at + 1):
+        if not is_evident and not (primary.term and traces.is_newer_than(primary.term)):
             return None
         if primary.name not in self._logged:
             try:

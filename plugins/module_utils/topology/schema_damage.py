@@ -39,6 +39,10 @@ class Traces:
     has_keeper: bool = False
     stopped_at: str = ""
 
+    def is_newer_than(self, record: TermRow) -> bool:
+        """Return whether the table has changed since this record was written to it."""
+        return self.changed_at > record.written_at + 1
+
 
 def dump_transaction(worker_error: str) -> str:
     """Return the GTID at which an applier stopped because a dump replaces the applier's own table; otherwise ""."""
@@ -97,6 +101,16 @@ def of_record(observation: Observation, traces: Mapping[str, Traces]) -> str:
     return describe_record(primary.name, primary.server_uuid, primary.term, known)
 
 
+def _is_being_promoted(observation: Observation, traces: Mapping[str, Traces]) -> bool:
+    """Return whether the acting primary has its predecessor's record only because it has not written its own."""
+    primary = acting_primary(observation)
+    if primary is None or primary.term is None or primary.term.primary_uuid == primary.server_uuid:
+        return False
+    own = traces.get(primary.name, Traces())
+    return bool(own.changed_at) and not (own.missing_tables or own.is_newer_than(primary.term))
+
+
 def findings(observation: Observation, traces: Mapping[str, Traces]) -> list[str]:
     stopped = sorted(name for name, each in traces.items() if each.stopped_at)
-    return [each for each in (of_record(observation, traces), describe_appliers(stopped)) if each]
+    record = "" if _is_being_promoted(observation, traces) else of_record(observation, traces)
+    return [each for each in (record, describe_appliers(stopped)) if each]

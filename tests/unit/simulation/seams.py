@@ -184,7 +184,9 @@ def _queries(world: World) -> Iterator[Change]:
     yield from query(facts.read_outdated_services, lambda c: ())
     yield service_versions, "warnings", lambda *arguments, within: []
     yield differing_settings, "warnings", lambda *arguments, within: []
-    yield from query(read_traces, lambda c: Traces())
+    yield from query(
+        read_traces, lambda c: Traces(changed_at=c.server.data.term.written_at if c.server.data.term else 0.0)
+    )
     yield from query(xa.in_use, lambda c: False)
     yield from query(event_states.after_promotion, lambda c: ([], []))
     yield from query(event_states.are_recorded, lambda c: True)
