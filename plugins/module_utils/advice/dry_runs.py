@@ -113,9 +113,14 @@ def rebuild(
     # The playbook restarts a primary whose commits are blocked.
     if isinstance(found, Refusal) and found.codes != ("primary_must_restart",):
         return found
-    variables = {"mysql_ha_rebuild": ",".join(names), **({} if isinstance(found, Refusal) else found[1])}
+    variables = {} if isinstance(found, Refusal) else dict(found[1])
     variables.update({"mysql_ha_wait_for_replica_count": str(k)} if k else {})
     variables.update({"mysql_ha_accept_data_loss": YOUR_NAME} if unproven else {})
+    return rebuild_step(names, why, variables, cost)
+
+
+def rebuild_step(names: Sequence[str], why: str, variables: Variables, cost: str = "") -> Step:
+    variables = {"mysql_ha_rebuild": ",".join(names), **variables}
     return Step(steps.REBUILD, why, f"Replace the data of {listed(names)} with a clone.", tuple(names), variables, cost)
 
 

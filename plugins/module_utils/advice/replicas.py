@@ -218,4 +218,5 @@ class Replicas:
             elif len(names) == len(to_clone):
                 reason = answer.reasons[0]
                 why = f"{' '.join(whys)} A clone of {listed(names)} would be refused: {sentence(reason.message)}"
-                yield Step(FIX, why, reason.next_step, names)
+                again = dry_runs.rebuild_step(names, why, {}).command
+                yield Step(FIX, why, f"{reason.next_step} The command is: {again}", names)
