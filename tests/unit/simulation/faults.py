@@ -266,6 +266,7 @@ class Faults:
 
     def _replace_disk(self, server: Server) -> None:
         self._world.note(server.name, "has a new disk")
+        self._world.safety.on_lost_disks.update((server.name, each) for each in server.transactions)
         self._deployment.databases[server.name].stop()
         server.uuid, server.data, server.channel = f"{server.uuid[:-1]}2", Data(), None
         server.shut_down_cleanly, self._operator.deployed = True, False

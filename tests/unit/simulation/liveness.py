@@ -11,7 +11,7 @@ import functools
 import re
 from collections.abc import Callable, Iterator
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import FIX
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.advice.steps import FAILOVER, FIX
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON, WITNESS, Member
@@ -178,7 +178,11 @@ class Liveness:
         self.actions += repair.taken
         is_impaired = self._world.network.off or self._world.network.is_partitioned
         consent = next((step for step in (*advice.steps[:1], advice.otherwise) if step and step.cost), None)
-        if consent:
+        if advice.steps and "accept an outage" in advice.steps[0].instruction:
+            self._rebuild_in_outage(advice.steps[0].instruction)
+        elif consent:
+            if "mysql_ha_accept_data_loss" in consent.variables and consent.action == FAILOVER:
+                self._world.safety.accept_unproven_failover()
             repair.take(consent)
             self.actions.append(repair.taken[-1])
         elif advice.steps and not is_impaired:
@@ -190,6 +194,17 @@ class Liveness:
             raise Violation("dead_end", f"a server could serve, but the advice is: {advice.text}")
         elif not advice.steps and not is_impaired and not self._await_whole(PATIENCE, inventory=False):
             raise Violation("not_whole", f"there is no advice, but {'; '.join(self._shortfalls())}")
+
+    def _rebuild_in_outage(self, instruction: str) -> None:
+        """Rebuild the last semi-sync replica, as the advice says."""
+        names = re.search(r"mysql_ha_rebuild=([\w,]+)", instruction)[1].split(",")
+        for control in (each for each in self._deployment.controls.values() if each.manager):
+            control.manager.pause(CLUSTER, "the operator", "rebuild", None)
+        primary = self._world.safety.primary
+        primary.read_only = primary.super_read_only = True
+        self._follow((f"rebuild {names}", functools.partial(self._operator.rebuild, names, "")), depth=0)
+        if self._operator.error or any(self._world.servers[name].data.is_damaged for name in names):
+            raise Violation("refused_advice", f"{instruction}\nhas not rebuilt them: {self._operator.error}")
 
     def _follow(self, action: Action, depth: int = 3) -> None:
         """Do something, and then what its error says."""

@@ -39,6 +39,8 @@ class Safety:
         self.ledger: list[Transaction] = []
         self.archived: set[tuple[str, Transaction]] = set()
         self.lost: list[Transaction] = []
+        self.on_lost_disks: set[tuple[str, Transaction]] = set()
+        """A copy counts although its disk was lost while the acknowledgement was in transit."""
         self.k_is_overridden = False
         self.loss_is_accepted, self._forced_term = False, 0
         self._acknowledging: tuple[str, int] = ("", 0)
@@ -87,7 +89,12 @@ class Safety:
         term = server.data.term
         if term and term.primary_uuid == server.uuid:
             replicas = [self._servers[m.name] for m in term.acknowledgers]
-            copies = [s.name for s in replicas if any(p and p.has_gtid(transaction) for p in (s, s.sidecar))]
+            copies = [
+                s.name
+                for s in replicas
+                if any(p and p.has_gtid(transaction) for p in (s, s.sidecar))
+                or (s.name, transaction) in self.on_lost_disks
+            ]
             # MySQL takes any acknowledgement. Such a commit is in the ledger all the same, and must not be lost.
             foreign = server.acknowledgements.get(SERVER_ID, 0) > server.data.committed
             if len(copies) + foreign < min(term.k, 2) and not self.k_is_overridden:
@@ -111,8 +118,15 @@ class Safety:
         if lost:
             raise Violation("lost", f"{server.name} {does}, but lacks the acknowledged {', '.join(lost[:5])}")
 
+    def accept_unproven_failover(self) -> None:
+        """Give up what only hosts that are off have. Such a failover must keep all the rest."""
+        running = (server for server in self._servers.values() if server.name not in self._network.off)
+        kept = {each for server in running for p in (server, server.sidecar) if p for each in p.transactions}
+        self.lost += [each for each in self.ledger if each not in kept]
+        self.ledger = [each for each in self.ledger if each in kept]
+
     def check_record(self, server: Server, row: TermRow) -> None:
-        """Guarantees 1 and 6: a promotion is proven, and the proof is true. An accepted risk loses nothing here."""
+        """Guarantees 1 and 6: a promotion is proven, and the proof is true. An accepted risk loses nothing more."""
         if row.reason.startswith("forced by") and row.inherited:
             if row.proof != "unproven":
                 raise Violation("proven", f"{server.name} is forced, and begins term {row.term} as {row.proof}")

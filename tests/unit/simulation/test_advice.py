@@ -57,6 +57,21 @@ def test_reinstalled_replica_does_not_acknowledge_after_a_rollback():
     assert not search([7_001_210]).failures
 
 
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(7_001_735, id="a switchover is interrupted before its record"),
+        pytest.param(7_002_862, id="and the old primary loses its disk"),
+        pytest.param(7_001_980, id="the only semi-sync replica is damaged"),
+        pytest.param(7_001_532, id="a disk is lost after its acknowledgement"),
+        pytest.param(7_003_215, id="both copies of a commit are off"),
+    ],
+)
+def test_rare_history_ends_well(seed):
+    found = search([seed])
+    assert not found.failures, found
+
+
 def test_advice_that_does_not_ask_the_planner_is_refused():
     def fail_over(_incident, why, **_options):
         return steps.Step(steps.FAILOVER, why, "Fail over.")
