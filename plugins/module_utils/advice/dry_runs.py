@@ -34,11 +34,13 @@ _OPERATOR = "an operator"
 
 
 def fail_over(
-    incident: Incident, why: str, *, replace: str = "", lower_k: bool = False, unproven: bool = False
+    incident: Incident, why: str, *, replace: str = "", lower_k: bool = False, unproven: bool = False, to: str = ""
 ) -> Answer:
+    """``to``: a replica that is promoted although the inventory excludes it."""
     seen = incident.situation.observation
     request = Request(
         EMERGENCY,
+        primary=to or Request.primary,
         replace_primary=replace,
         lower_k=failover_plan.TO_REMAINING if lower_k else incident.context.lower_k,
         accept_data_loss=_OPERATOR if unproven else "",
@@ -50,6 +52,7 @@ def fail_over(
     if refusal := seen.term and failover_plan.check_not_superseded(seen.term, incident.forced):
         return refusal
     variables = {
+        "mysql_ha_primary": to,
         "mysql_ha_replace_primary": replace,
         "mysql_ha_lower_k": failover_plan.TO_REMAINING if lower_k else "",
         "mysql_ha_accept_data_loss": YOUR_NAME if unproven else "",
@@ -57,6 +60,7 @@ def fail_over(
     costs = (
         "Zero loss cannot be proven: the last acknowledged transactions may be lost." if unproven else "",
         LOWER_K if lower_k else "",
+        f"The inventory excludes {to} from promotion." if to else "",
     )
     given = {name: value for name, value in variables.items() if value}
     return Step(steps.FAILOVER, why, "Fail over.", variables=given, cost=" ".join(filter(None, costs)))

@@ -8,6 +8,7 @@ the cheapest first. The planner that would run a step decides whether it is advi
 from __future__ import annotations
 
 import dataclasses
+import itertools
 from typing import Iterable, Iterator, Optional
 
 from ..failover.plan import registered_names
@@ -82,7 +83,8 @@ class _Rules:
         of_replicas = replicas.Replicas(self._incident, self._diagnosis, self._term, primary)
         if not primary.writable or primary.fenced or self._lacks_acknowledgements(primary):
             return self._without_commits(primary, of_replicas)
-        usual = [*self._hosts(), *of_replicas.steps(), *self._of_data(primary), *self._for_operator()]
+        usual = [*self._hosts(), *self._stopped_keepers(primary), *of_replicas.steps()]
+        usual += [*self._of_data(primary), *self._for_operator()]
         if self._diagnosis.verdict == verdicts.ASYNCHRONOUS:
             usual.sort(key=lambda step: step.action != CONVERGE)
         stall = self._incident.context.stall or self._stall(primary)
@@ -99,7 +101,8 @@ class _Rules:
 
     # --- hosts and their services ------------------------------------------------------------------------------------
     def _silent(self) -> list[str]:
-        out = {m.name for m in self._term.members if m.server_uuid in self._term.out_of_service}
+        term = self._term
+        out = {m.name for m in term.members if m.out and not term.is_out_for_rebuild(m.server_uuid)}
         return [name for name in self._seen.silent if name not in out]
 
     def _hosts(self) -> Iterator[Step]:
@@ -108,7 +111,17 @@ class _Rules:
         states = [s for s in self._seen.states.values() if s.name not in self._lost]
         if names := [s.name for s in states if s.silent_sidecar]:
             yield steps.start(names, steps.WITNESS, f"The sidecar witness of {listed(names)} does not answer.")
-        if names := [name for name in missing(self._incident.keepers) if name not in self._lost]:
+        yield from self._start_keepers(missing(self._incident.keepers))
+
+    def _stopped_keepers(self, primary: ServerState) -> Iterator[Step]:
+        """If no keeper reports at all, heartbeats that have ended show that there are some."""
+        reports = self._incident.keepers
+        has_ended = any(beat.sequence > 1 for beat in primary.heartbeats) and not self._has_heartbeat(primary)
+        if has_ended and all(report is None for report in reports.values()):
+            yield from self._start_keepers(reports)
+
+    def _start_keepers(self, stopped: Iterable[str]) -> Iterator[Step]:
+        if names := [name for name in stopped if name not in self._lost]:
             yield steps.start(names, steps.KEEPER, f"The keeper of {listed(names)} is not running.")
 
     def _for_operator(self) -> Iterator[Step]:
@@ -205,11 +218,21 @@ class _Rules:
             fix = f"{listed(receiving)} still replicate from it. {silent.next_step if silent else ''}".strip()
             return Advice((Step(FIX, why, fix),), _first([failover]))
         if isinstance(failover, Step):
-            return Advice((failover, *steps.in_order(self._hosts())), is_outage=True)
+            return Advice(self._around_failover(failover), is_outage=True)
         usual = steps.in_order([*self._hosts(), *self._of_survivors()])
         if automatic := [step for step in usual if step.is_automatic]:
             return Advice(tuple(automatic), is_outage=True)
         return self._last_resort(list(usual), _first(self._with_consent(why, replace)), failover, why)
+
+    def _around_failover(self, failover: Step) -> tuple[Step, ...]:
+        """Fail over first, unless the new primary needs a replica whose sidecar witness is down."""
+        rest = steps.in_order(self._hosts())
+        states = [self._seen.states[name] for name in registered_names(self._term, self._seen)]
+        down = {each.name for each in states if each.silent_sidecar}
+        if len(states) - len(down) > self._term.k:
+            return (failover, *rest)
+        first = [step for step in rest if step.unit == steps.WITNESS and down.intersection(step.members)]
+        return (*first, failover, *(step for step in rest if step not in first))
 
     def _receives_from_primary(self, state: ServerState) -> bool:
         """Return whether it has just heard from the primary. A receiver stays connected to a lost host for a while."""
@@ -242,9 +265,10 @@ class _Rules:
             yield dry_runs.force(incident, [primary.name], why, is_primary=True)
         else:
             yield from self._skip(why, replace)
-        yield dry_runs.fail_over(incident, why, replace=replace, lower_k=True)
-        for lower_k in (False, True):
-            yield dry_runs.fail_over(incident, why, replace=replace, lower_k=lower_k, unproven=True)
+        targets = ("", *(m.name for m in self._seen.members if m.never_promote and m.name in self._seen.states))
+        for unproven, lower_k, to in itertools.product((False, True), (False, True), targets):
+            if unproven or lower_k or to:
+                yield dry_runs.fail_over(incident, why, replace=replace, lower_k=lower_k, unproven=unproven, to=to)
         found = dry_runs.converge(incident, incident.desired)
         if isinstance(found, Refusal) and found.codes == ("quorum_disks_lost",):
             yield dry_runs.rebuild_from_survivor(incident, found.reasons[0])

@@ -12,7 +12,7 @@ from ..refusal import Reason, Refusal
 from ..replication import member, refusals
 from ..replication import steps as planned
 from ..server.applier_errors import RELAY_LOG_UNREADABLE, describe_failure
-from ..server.state import CONNECTING, PENDING, HostReport, ServerState, TermRow
+from ..server.state import CONNECTING, PENDING, WITNESS, HostReport, ServerState, TermRow, database_servers
 from ..topology.diagnose import LOSSLESS, Diagnosis
 from ..units import format_duration
 from . import dry_runs, steps
@@ -76,16 +76,23 @@ class Replicas:
             yield from self._convergence(*self._converged)
         yield from self._unfit()
         yield from self._not_receiving()
+        yield from self._without_sidecar()
 
     # --- convergence -------------------------------------------------------------------------------------------------
     def _convergence(self, plan: Sequence[planned.Step], variables: Mapping[str, str]) -> Iterator[Step]:
         possible = itertools.takewhile(lambda step: not self._waits_in_vain(step), plan)
-        changes = [step for step in possible if not isinstance(step, _WAITS)]
+        changes = [step for step in possible if not (isinstance(step, _WAITS) or self._only_describes(step))]
         if not changes or any(step.name in self._busy for step in plan):
             return
         if self._diagnosis.verdict != LOSSLESS or any(map(self._changes_quorum, changes)):
             why = sentence("; ".join(self._diagnosis.reasons) or "The membership record lacks a member, or a higher k")
             yield Step(CONVERGE, why, f"Converge replication: {changes[0].sentence}.", variables=variables)
+
+    def _only_describes(self, step: planned.Step) -> bool:
+        """Return whether a new record would differ only in members that do not acknowledge, which repairs nothing."""
+        if not isinstance(step, planned.WriteTerm) or planned.NEW_DESCRIPTION not in step.sentence:
+            return False
+        return set(step.row.acknowledgers) == set(self._term.acknowledgers)
 
     def _changes_quorum(self, step: planned.Step) -> bool:
         if isinstance(step, planned.WriteTerm):
@@ -117,6 +124,14 @@ class Replicas:
                 yield Step(FIX, why, "Fix that. It keeps trying.", (name,))
             elif receiver and receiver.state == CONNECTING and self.refusal is None:
                 yield Step(WAIT, f"{name} is connecting to {self._primary.name}.", "Wait for that to end.", (name,))
+
+    def _without_sidecar(self) -> Iterator[Step]:
+        """A reinstalled server that a failover has registered acknowledges from its own relay log."""
+        if self._term.acknowledgement != WITNESS or self.refusal or self._busy:
+            return
+        own = {m.server_uuid for m in database_servers(self._term.acknowledgers) if not m.sidecar_port}
+        if names := tuple(state.name for state in self._in_service() if state.server_uuid in own):
+            yield Step(DEPLOY, f"{listed(names)} acknowledges without a sidecar witness.", "Deploy it again.", names)
 
     def _in_service(self) -> Iterator[ServerState]:
         out = self._term.out_of_service

@@ -783,7 +783,7 @@ class Planner:
             raise defect("no membership record")
         members = self._members(set(self.registered))
         if set(members) != set(self.term.members):
-            return self._write_record(set(self.registered), self._k, "members' names, addresses or locations")
+            return self._write_record(set(self.registered), self._k, steps.NEW_DESCRIPTION)
         if self.term.acknowledgement != self.desired.acknowledgement:
             where = format_acknowledgement(self.desired.acknowledgement)
             return self._write_record(set(self.registered), self._k, f"acknowledged {where}")

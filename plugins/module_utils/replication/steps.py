@@ -14,6 +14,9 @@ from typing import Union
 from ..gtid import EMPTY, GtidSet
 from ..server.state import TermRow
 
+NEW_DESCRIPTION = "members' names, addresses or locations"
+"""The reason for a membership record that keeps the semi-sync replicas and k."""
+
 
 @dataclasses.dataclass(frozen=True)
 class OpenForAdministration:

@@ -120,6 +120,7 @@ class Repair:
         request = Request(EMERGENCY, replace_primary=variables.get("mysql_ha_replace_primary", ""), lease_wait=3.5)
         request = dataclasses.replace(
             request,
+            primary=variables.get("mysql_ha_primary", request.primary),
             lower_k=variables.get("mysql_ha_lower_k", NEVER),
             accept_data_loss=OPERATOR * ("mysql_ha_accept_data_loss" in variables),
         )

@@ -53,6 +53,11 @@ def test_lost_primary_beside_a_member_out_of_service_has_a_way_out():
     assert taken[-1].startswith("last_server -e mysql_ha_survivor=db3")
 
 
+def test_keepers_are_started_although_none_is_left_to_report():
+    stopped = (lasting("stop_keeper", name, after=3) for name in ("db1", "db2", "db3"))
+    assert "on db1, db2, db3 (systemctl start lossless-mysql-ha-keeper)" in repaired(THREE, *stopped)[0]
+
+
 def test_reinstalled_replica_does_not_acknowledge_after_a_rollback():
     assert not search([7_001_210]).failures
 
@@ -65,6 +70,11 @@ def test_reinstalled_replica_does_not_acknowledge_after_a_rollback():
         pytest.param(7_001_980, id="the only semi-sync replica is damaged"),
         pytest.param(7_001_532, id="a disk is lost after its acknowledgement"),
         pytest.param(7_003_215, id="both copies of a commit are off"),
+        pytest.param(7_004_292, id="a new record would only describe a member anew"),
+        pytest.param(7_004_985, id="all candidates are excluded from promotion"),
+        pytest.param(7_005_104, id="the new primary needs a replica whose sidecar is down"),
+        pytest.param(7_006_662, id="a member crashes during its automatic rebuild"),
+        pytest.param(7_006_844, id="a failover registers a reinstalled server without its sidecar"),
     ],
 )
 def test_rare_history_ends_well(seed):
