@@ -29,6 +29,8 @@ breaking_changes:
     A cluster in the manager's API has one next step instead of four. Read ``advice`` or the cluster's ``next_step`` instead of
     ``writes.stall.next_step``, ``failover.next_step`` and ``group.next_step``.
 bugfixes:
+  - >-
+    A failover was refused if the old primary of an interrupted switchover was the only candidate, and had to fetch transactions first.
   - The rollback of an interrupted switchover made a replica acknowledge that had been reinstalled since.
   - >-
     ``last_server`` refused a restarted primary that had no quorum, and a resumed failover ignored replicas that had returned.

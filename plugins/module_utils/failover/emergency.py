@@ -193,6 +193,12 @@ def _fetch_from_sidecar(run: Run, start: Start, state: ServerState) -> dict[str,
 
 def _fetch(run: Run, start: Start, state: ServerState, source: Member, gtids: GtidSet) -> dict[str, str]:
     """Let a database server replicate until it has applied these transactions. Return why it could not, by its name."""
+    if state.receiver is None and not state.writable:
+        # The old primary of an interrupted switchover: its applier would wait for acknowledgements.
+        try:
+            run.disable_semi_sync([state])
+        except HaError as refused:
+            return {state.name: refused.message}
     run.record_catch_up(state, source.name, plan.source_of(state, start.term))
     run.effects.keep_locks()
     if source.witness or state.sidecar:
