@@ -36,7 +36,7 @@ _OPERATOR = "an operator"
 def fail_over(
     incident: Incident, why: str, *, replace: str = "", lower_k: bool = False, unproven: bool = False, to: str = ""
 ) -> Answer:
-    """``to``: a replica that is promoted although the inventory excludes it."""
+    """Ask the failover's planners. ``to``: a replica that is promoted although the inventory excludes it."""
     seen = incident.situation.observation
     request = Request(
         EMERGENCY,
