@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import shlex
 from typing import Iterable, Iterator, Optional
 
 from ..failover.plan import registered_names
 from ..gtid import GtidSet
 from ..refusal import Refusal
-from ..replication import refusals
+from ..replication import member, refusals
 from ..replication.forced import rank
 from ..server.applier_errors import RELAY_LOG_UNREADABLE, failed_gtid
 from ..server.keeper_report import findings, missing
@@ -138,8 +139,17 @@ class _Rules:
                 yield dry_runs.rejoin_step(each.member, why, GtidSet.parse(each.gtids))
         if primary.fitness.damage:
             why = f"{primary.name}: {primary.fitness.objection}."
-            tables = "No intact replica can take over now. See docs/damage.md#if-no-copy-is-intact."
-            yield _first([dry_runs.switch_over(self._incident, why)]) or Step(FIX, why, tables)
+            yield _first([dry_runs.switch_over(self._incident, why)]) or Step(FIX, why, self._without_successor())
+
+    def _without_successor(self) -> str:
+        """Return what to do about a damaged primary that no replica in service can replace."""
+        for entry in (each for each in database_servers(self._term.members) if each.out):
+            state, request = self._seen.by_uuid(entry.server_uuid), member.Request(member.BRING_BACK, entry.name)
+            is_candidate = state and not state.fitness.objection and not self._seen.member(state.name).never_promote
+            if is_candidate and dry_runs.can_operate(self._incident, request):
+                command = shlex.join(["mysql-ha", "member", "bring-back", self._incident.context.cluster, entry.name])
+                return f"{entry.name} could take over, but is out of service. Run: {command}"
+        return "No intact replica can take over now. See docs/damage.md#if-no-copy-is-intact."
 
     # --- a primary that has its replicas -----------------------------------------------------------------------------
     def _has_heartbeat(self, primary: ServerState) -> bool:

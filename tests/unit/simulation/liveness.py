@@ -180,6 +180,8 @@ class Liveness:
         consent = next((step for step in (*advice.steps[:1], advice.otherwise) if step and step.cost), None)
         if advice.steps and "accept an outage" in advice.steps[0].instruction:
             self._rebuild_in_outage(advice.steps[0].instruction)
+        elif advice.steps and (named := re.search(r"member bring-back \S+ (\S+)$", advice.steps[0].instruction)):
+            self._bring_back(named[1])
         elif consent:
             if "mysql_ha_accept_data_loss" in consent.variables and consent.action == FAILOVER:
                 self._world.safety.accept_unproven_failover()
@@ -194,6 +196,13 @@ class Liveness:
             raise Violation("dead_end", f"a server could serve, but the advice is: {advice.text}")
         elif not advice.steps and not is_impaired and not self._await_whole(PATIENCE, inventory=False):
             raise Violation("not_whole", f"there is no advice, but {'; '.join(self._shortfalls())}")
+
+    def _bring_back(self, name: str) -> None:
+        """Bring back a member as the advice says, and repair again."""
+        self._follow((f"bring back {name}", functools.partial(self._operator.operate, BRING_BACK, name)), depth=0)
+        if self._operator.error:
+            raise Violation("refused_advice", f"bringing back {name} was refused: {self._operator.error}")
+        self.check_repair()
 
     def _rebuild_in_outage(self, instruction: str) -> None:
         """Rebuild the last semi-sync replica, as the advice says."""
