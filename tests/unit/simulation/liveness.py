@@ -155,7 +155,9 @@ class Liveness:
             yield f"remove the delay of {name}", functools.partial(operator.remove_delay, name)
         if operator.unfinished:
             yield "repeat the unfinished run", operator.unfinished
-        if not operator.deployed or operator.warned:
+        # site only warns of a damaged replica.
+        is_damaged = any(server.data.is_damaged for _member, server in self._in_service())
+        if not operator.deployed or (operator.warned and not is_damaged):
             yield "site", operator.site
         else:
             yield "repair", self._repair
@@ -167,7 +169,9 @@ class Liveness:
         if advice.steps and advice.steps[0].cost:
             repair.take(advice.steps[0])
         self.actions += repair.taken
-        if advice.steps and advice.steps[0].action == FIX:
+        if advice.steps and "accept an outage" in advice.steps[0].instruction:
+            self._rebuild_in_outage(advice.steps[0].instruction)
+        elif advice.steps and advice.steps[0].action == FIX:
             self._operator.site()
 
     def check_repair(self) -> None:
