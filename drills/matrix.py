@@ -27,7 +27,7 @@ def features(reach: Access) -> set[str]:
 
 def _verify_encryption(cluster: Cluster) -> None:
     if count := binlog_encryption.require_if_configured(cluster):
-        log_progress(f"the newest binlog and relay log of every server are encrypted ({count} files)")
+        log_progress(f"the newest logs of every server and sidecar are encrypted ({count} files)")
 
 
 def run(

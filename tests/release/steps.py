@@ -130,6 +130,7 @@ def _platforms() -> Iterator[Step]:
         if platform in (SID_97, SID_80):
             yield matrix
     yield _demo_and_matrix(BOOKWORM, "LAB_BINLOG_ENCRYPTION=yes")[1]
+    yield _demo_and_matrix(BOOKWORM, "LAB_BINLOG_ENCRYPTION=yes", "LAB_ACKNOWLEDGEMENT=witness")[1]
 
 
 def _drills() -> Iterator[Step]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import io
 import os
-from typing import Any, BinaryIO, Iterator, Optional, Protocol
+from typing import Any, BinaryIO, Iterator, Optional, Protocol, Sequence, Union
 
 from ..errors import HaError
 from ..server.log_encryption import KEY_PROGRAM
@@ -31,10 +31,14 @@ class Source(Protocol):
 
 
 class StoredLog:
-    """Random access to an open file. ``key``: what it is encrypted with, if anything."""
+    """Random access to an open file. ``key``: what it is encrypted with, if anything.
 
-    def __init__(self, handle: int, path: str) -> None:
-        self._handle = handle
+    :param keys: the keys to try, instead of those on this host.
+    """
+
+    def __init__(self, handle: int, path: str, keys: Sequence[Key] = ()) -> None:
+        self.handle = handle
+        self._keys = keys
         self._start = header_size(handle)
         self.size = content_size(handle)
         self.key: Optional[Key] = None
@@ -49,25 +53,48 @@ class StoredLog:
 
     def read_stored(self, offset: int, length: int) -> bytes:
         """Return bytes without decrypting them. The zeros that a power loss leaves are visible only in these."""
-        return os.pread(self._handle, length, self._start + offset)
+        return os.pread(self.handle, length, self._start + offset)
+
+    def write(self, offset: int, data: Union[bytes, bytearray, memoryview]) -> None:
+        """Write content. An encrypted file must not get different content twice at one offset."""
+        self.write_stored(offset, self._cipher.apply(offset, bytes(data)) if self._cipher else data)
+
+    def write_stored(self, offset: int, data: Union[bytes, bytearray, memoryview]) -> None:
+        done = os.pwrite(self.handle, data, self._start + offset)
+        while done < len(data):
+            done += os.pwrite(self.handle, data[done:], self._start + offset + done)
+
+    def truncate(self, size: int) -> None:
+        os.ftruncate(self.handle, self._start + size)
+
+    def data_end(self, start: int) -> int:
+        """Return the offset after the last stored byte that is not zero; ``start`` if there is none from there on."""
+        end = self.size
+        while end > start:
+            begin = max(end - _CHUNK, start)
+            if data := self.read_stored(begin, end - begin).rstrip(b"\0"):
+                return begin + len(data)
+            end = begin
+        return start
 
     def _unlock(self, path: str) -> None:
-        stored = os.pread(self._handle, HEADER_SIZE, 0)
+        stored = os.pread(self.handle, HEADER_SIZE, 0)
         header = encryption.decode_header(stored)
         if header is None:
             raise _no_key(path, "its header is damaged or has an unknown version", "Check this host's disk.")
         if not encryption.AVAILABLE:
             raise _no_key(path, "Python lacks the package cryptography", "Install python3-cryptography on that host.")
         why = f"its key {header.key_name} is in no keyring file that this user can read"
+        given = [key for key in self._keys if key.name == header.key_name]
         try:
-            for key in log_keys.candidates(header.key_name):
+            for key in given if self._keys else log_keys.candidates(header.key_name):
                 self.key, self._cipher = key, header.unlock(key.secret)
                 if key.is_archive_key or self._starts_like_a_log():
                     return
                 why = f"this host's key {key.name} does not decrypt it"
         except log_keys.KeyUnavailable as error:
             why = str(error)
-        if os.pread(self._handle, HEADER_SIZE, 0) == stored:
+        if os.pread(self.handle, HEADER_SIZE, 0) == stored:
             raise _no_key(
                 path,
                 why,
@@ -144,10 +171,10 @@ def has_data_from(path: str, offset: int) -> bool:
 
 
 @contextlib.contextmanager
-def reading(path: str) -> Iterator[BinaryIO]:
-    """Open a file's content as a buffered, seekable stream."""
+def reading(path: str, keys: Sequence[Key] = ()) -> Iterator[BinaryIO]:
+    """Open a file's content as a buffered, seekable stream. For ``keys``, see ``StoredLog``."""
     with open(path, "rb", buffering=_CHUNK) as file:
-        yield as_stream(StoredLog(file.fileno(), path)) if header_size(file.fileno()) else file
+        yield as_stream(StoredLog(file.fileno(), path, keys)) if header_size(file.fileno()) else file
 
 
 def as_stream(source: Source) -> BinaryIO:
@@ -155,13 +182,20 @@ def as_stream(source: Source) -> BinaryIO:
 
 
 @contextlib.contextmanager
-def writing(file: BinaryIO, key: Optional[Key]) -> Iterator[BinaryIO]:
-    """Yield the stream for the content of a new, empty file, and sync the file afterwards."""
+def encrypting(file: BinaryIO, key: Optional[Key]) -> Iterator[BinaryIO]:
+    """Yield the stream for the content of a new, empty file. Without a key, that is the file itself."""
     if key is None:
         yield file
     else:
         with io.BufferedWriter(_Writer(file, key), _CHUNK) as stream:
             yield stream
+
+
+@contextlib.contextmanager
+def writing(file: BinaryIO, key: Optional[Key]) -> Iterator[BinaryIO]:
+    """Like ``encrypting``, and sync the file afterwards."""
+    with encrypting(file, key) as stream:
+        yield stream
     file.flush()
     os.fsync(file.fileno())
 

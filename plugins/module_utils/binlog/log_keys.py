@@ -50,7 +50,7 @@ def candidates(name: str) -> Iterator[Key]:
     :raises KeyUnavailable: the key program failed.
     """
     if name.startswith(_ARCHIVE_PREFIX):
-        yield from (key for key in _archive_keys() if key.name == name)
+        yield from (key for path in _keyring_files() for key in _archive_keys_beside(path) if key.name == name)
         return
     for path in _keyring_files():
         # While mysqld rewrites the file, and after a crash at that moment, only its copy is complete.
@@ -61,14 +61,23 @@ def candidates(name: str) -> Iterator[Key]:
 
 
 def archive_key() -> Key:
-    """Return this host's archive key. The first call creates it next to the keyring file.
+    """Return the key for what this host writes.
 
     :raises OSError:
     """
-    existing = next(_archive_keys(), None)
-    if existing is not None:
-        return existing
-    key = _as_archive_key(os.urandom(KEY_LENGTH))
+    return archive_keys()[0]
+
+
+def archive_keys() -> list[Key]:
+    """Return this host's archive key, and the others in its directory. The first call creates it next to the keyring.
+
+    :raises OSError:
+    """
+    return next(filter(None, map(_archive_keys_beside, _keyring_files())), None) or [_create_archive_key()]
+
+
+def _create_archive_key() -> Key:
+    key = as_archive_key(os.urandom(KEY_LENGTH))
     usable = (os.path.dirname(path) for path in _keyring_files() if os.access(path, os.W_OK))
     directory = next(usable, os.path.dirname(DEFAULT_KEYRING))
     durable_file.make_directory(directory)
@@ -81,17 +90,18 @@ def archive_key() -> Key:
     return key
 
 
-def _as_archive_key(secret: bytes) -> Key:
+def as_archive_key(secret: bytes) -> Key:
     return Key(_ARCHIVE_PREFIX + hashlib.sha256(secret).hexdigest()[:16], secret)
 
 
-def _archive_keys() -> Iterator[Key]:
-    for directory in map(os.path.dirname, _keyring_files()):
-        for path in sorted(glob.glob(os.path.join(glob.escape(directory), f"{_ARCHIVE_PREFIX}*"))):
-            with contextlib.suppress(OSError), open(path, "rb") as file:
-                key = _as_archive_key(file.read(KEY_LENGTH))
-                if key.name == os.path.basename(path):
-                    yield key
+def _archive_keys_beside(keyring_file: str) -> list[Key]:
+    found = []
+    for path in sorted(glob.glob(os.path.join(glob.escape(os.path.dirname(keyring_file)), f"{_ARCHIVE_PREFIX}*"))):
+        with contextlib.suppress(OSError), open(path, "rb") as file:
+            key = as_archive_key(file.read(KEY_LENGTH))
+            if key.name == os.path.basename(path):
+                found.append(key)
+    return found
 
 
 def _keyring_files() -> Iterator[str]:

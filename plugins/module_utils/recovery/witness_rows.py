@@ -15,7 +15,7 @@ import socket
 import time
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
-from ..binlog import archive
+from ..binlog import archive, log_file
 from ..errors import HaError
 from ..gtid import GtidSet, union
 from ..server import schema
@@ -105,8 +105,8 @@ def _places(directory: str) -> Iterator[str]:
 
 def _read(path: str) -> tuple[GtidSet, GtidSet]:
     """Return the transactions before a file, and those in it."""
-    with open(path, "rb") as stream:
-        head, size = segment.read_head(stream), os.fstat(stream.fileno()).st_size
+    with log_file.reading(path) as stream:
+        size, head = stream.seek(0, os.SEEK_END), segment.read_head(stream)
         found = segment.transactions(stream, head.end, size, verify=False)
         return head.previous, segment.as_set([each.gtid for each in found])
 

@@ -13,7 +13,7 @@ from typing import Callable
 
 from ..binlog import events, files, relay_index
 from ..binlog.events import CONTROL_KINDS, GTID_KINDS, HEADER_LENGTH, KIND_AND_LENGTH, MAGIC, Kind
-from ..binlog.relay_file import CHUNK, RelayFile
+from ..binlog.relay_file import RelayFile
 from ..errors import HaError
 from . import relay_check, stopped_server, torn_binlog
 from .config import Config
@@ -46,7 +46,7 @@ def truncate_torn_tail(settings: Config, log: Callable[[str], None]) -> None:
 def _whole_length(file: RelayFile) -> int:
     if file.read(0, len(MAGIC)) != MAGIC:
         return file.size
-    written = _before_zeros(file)
+    written = file.stored.data_end(0)
     offset = _late_transaction(file, written)
     begun, previous = offset, int(Kind.STOP)
     # Zeros in an encrypted file decrypt to random bytes, which the applier must not take for an event.
@@ -82,13 +82,6 @@ def _late_transaction(file: RelayFile, written: int) -> int:
             break
         offset = base + at
     return before_last
-
-
-def _before_zeros(file: RelayFile) -> int:
-    for start in reversed(range(0, file.size, CHUNK)):
-        if data := file.stored.read_stored(start, CHUNK).rstrip(b"\0"):
-            return start + len(data)
-    return 0
 
 
 def _is_whole(file: RelayFile, kind: int, offset: int, length: int) -> bool:

@@ -21,6 +21,7 @@ _OPTIONAL = {
     "bind_address": (str, ""),
     "server_host": (str, ""),
     "server_port": (int, 33062),
+    "archive_keys": (str, ""),
 }
 
 
@@ -31,6 +32,7 @@ class Config:
     :param server_id: a sidecar uses the ID of its database server, so that the primary counts the two as one replica.
     :param login: the account with which the witness reads the database servers.
     :param server: the host and port of a sidecar's own database server.
+    :param archive_keys: the file of ``keys.py``. The unit of an earlier release provides none.
     """
 
     server_id: int
@@ -43,6 +45,7 @@ class Config:
     port: int = DEFAULT_PORT
     bind_address: str = ""
     server: Optional[tuple[str, int]] = None
+    archive_keys: str = ""
 
 
 def load(path: str) -> Config:
@@ -67,4 +70,5 @@ def load(path: str) -> Config:
         port=values["port"],
         bind_address=values["bind_address"],
         server=(values["server_host"], values["server_port"]) if values["server_host"] else None,
+        archive_keys=values["archive_keys"],
     )

@@ -16,7 +16,7 @@ from ..gtid import EMPTY, GtidSet
 from ..server import out_of_band_heartbeat
 from ..server.state import CONNECTING, OFF, Heartbeat
 from ..services.service_log import INFO, WARNING, log
-from . import forgotten
+from . import forgotten, keys
 from . import orders as stored
 from .checkpoint import CONTACT_MARGIN, LONGEST_HEARTBEAT, Checkpoint, CheckpointFile
 from .config import Config
@@ -48,7 +48,8 @@ class Witness:
         if self._checkpoints.unreadable:
             forgotten.record(config.directory, "its checkpoint file was damaged")
         file_size = min(FILE_SIZE, config.max_size // 8)
-        self.tail = Tail(config.directory, self.source_id, file_size, GtidSet.parse(before.synced))
+        known = keys.load(config.archive_keys) if config.archive_keys else ()
+        self.tail = Tail(config.directory, self.source_id, file_size, GtidSet.parse(before.synced), known)
         self.tail.damaged_file = before.damaged_file
         self.forgotten = forgotten.read(config.directory)
         self.progress = self._restore_progress(before)

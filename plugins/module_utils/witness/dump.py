@@ -28,7 +28,7 @@ def send(wire: Wire, tail: Tail, has: GtidSet, server_id: int) -> None:
     # The last file is always announced: that makes the applier roll back a transaction whose source died.
     needed = [file for index, file in enumerate(view.files) if not view.through(index) <= has]
     for file in needed or view.files[-1:]:
-        with open(tail.path(file), "rb") as stream:
+        with tail.reading(file) as stream:
             head = segment.read_head(stream)
             _announce(wire, file.name, head, server_id)
             sequence_number, restarted, sent = 0, False, []

@@ -38,7 +38,8 @@ _BUFFER = 2 << 20
 _SMALL = 32 << 10
 """Bytes for one sync up to which padding the file is worth writing them twice."""
 _SOURCE = (
-    "SELECT LOWER(@@GLOBAL.server_uuid) AS uuid, @@GLOBAL.version AS version, COUNT(*) AS semi_sync"
+    "SELECT LOWER(@@GLOBAL.server_uuid) AS uuid, @@GLOBAL.version AS version, COUNT(*) AS semi_sync,"
+    " @@GLOBAL.binlog_encryption AS encrypts"
     " FROM information_schema.PLUGINS WHERE PLUGIN_NAME IN ('rpl_semi_sync_source', 'rpl_semi_sync_master')"
     " AND PLUGIN_STATUS = 'ACTIVE'"
 )
@@ -260,6 +261,8 @@ class Receiver(threading.Thread):
             if semi_sync and not self._ordered and self._is_deregistered(row["uuid"]):
                 message = f"the membership record on {source.host} no longer registers this witness"
                 raise _Failure(ER.ACCOUNT_HAS_BEEN_LOCKED, message)
+            if int(row["encrypts"]):
+                self._tail.encrypt()
             return session.take_socket(), dataclasses.replace(source, uuid=row["uuid"]), row["version"]
 
     def _is_deregistered(self, source_uuid: str) -> bool:

@@ -25,6 +25,7 @@ from .orders import Source
 POLL_EVERY = 0.5
 WITHIN = 2.0
 _EXECUTED = "SELECT LOWER(@@GLOBAL.server_uuid) AS uuid, @@GLOBAL.gtid_executed AS executed"
+_ENCRYPTS = "SELECT @@GLOBAL.binlog_encryption AS encrypts"
 
 Address = tuple[str, int]
 
@@ -68,6 +69,7 @@ class Retention(threading.Thread):
         witness.waits_for = (server[0],)
         acknowledges = progress.state != OFF and progress.semi_sync and progress.error_number != WITNESS_FULL
         set_signal(self._session(server), SIDECAR_LOCK, acknowledges, within=WITHIN)
+        self._follow_encryption(server)
         view = witness.tail.view
         if len(view.files) > 1:
             self._delete(view.received & self._executed(server))
@@ -77,6 +79,7 @@ class Retention(threading.Thread):
     def _poll_cluster(self, source: Source) -> None:
         witness, address = self._witness, (source.host, source.port)
         self._record_if_received()
+        self._follow_encryption(address)
         # Take the view first: a replica that is registered after the record is read has received all of it.
         view = witness.tail.view
         row = self._session(address).one(schema.SELECT_TERM, within=WITHIN)
@@ -102,6 +105,12 @@ class Retention(threading.Thread):
         # Without a replica no failover is possible, and the files are the only copy beside the primary's.
         # A standby city that lags may need them for a forced promotion.
         self._delete(elsewhere, keep=0 if replicas and not term.standbys else witness.config.max_size // 4)
+
+    def _follow_encryption(self, address: Address) -> None:
+        """Encrypt once this server does. It can begin to while the receiver stays connected."""
+        tail = self._witness.tail
+        if not tail.encrypts and int(self._session(address).one(_ENCRYPTS, within=WITHIN)["encrypts"]):
+            tail.encrypt()
 
     def _delete(self, elsewhere: GtidSet, keep: int = 0) -> None:
         tail = self._witness.tail

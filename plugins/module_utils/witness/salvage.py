@@ -15,7 +15,9 @@ import time
 import zlib
 from typing import BinaryIO, Iterable, Iterator
 
+from ..binlog import log_file
 from ..binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH
+from ..binlog.log_file import StoredLog
 from ..files import durable_file
 from ..gtid import GtidSet
 from . import segment
@@ -29,20 +31,8 @@ _LARGEST_TORN_GTID_EVENT = 128
 """Less than any whole transaction."""
 
 
-def data_end(file: BinaryIO, start: int, end: int) -> int:
-    """Return the offset after the last byte between the two that is not zero; ``start`` if there is none."""
-    while end > start:
-        begin = max(end - segment.CHUNK, start)
-        file.seek(begin)
-        length = len(file.read(end - begin).rstrip(b"\0"))
-        if length:
-            return begin + length
-        end = begin
-    return start
-
-
 def is_torn(file: BinaryIO, start: int, end: int) -> bool:
-    """Return whether the bytes up to ``data_end`` are at most the beginning of one transaction."""
+    """Return whether the bytes up to ``StoredLog.data_end`` are at most the beginning of one transaction."""
     begun = segment.transaction_at(file, start)
     if begun is None:
         return end - start < min(max(segment.event_length(file, start), HEADER_LENGTH), _LARGEST_TORN_GTID_EVENT)
@@ -74,23 +64,26 @@ def _find_transaction(file: BinaryIO, start: int, end: int) -> int:
     return end
 
 
-def save(file: BinaryIO, start: int, end: int, archive: str, kind: str) -> tuple[str, GtidSet]:
-    """Durably copy these bytes into a new directory, and their intact transactions into a binlog file there.
+def save(stored: StoredLog, name: str, start: int, archive: str, kind: str) -> tuple[str, GtidSet]:
+    """Durably copy the end of a file into a new directory, and its intact transactions into a binlog file there.
+
+    What was encrypted stays encrypted.
 
     :returns: the directory, and those transactions.
     :raises OSError: nothing was saved.
     """
     durable_file.make_directory(archive)
     if kind == TORN:
-        for name in sorted(name for name in os.listdir(archive) if name.startswith(TORN))[: 1 - KEEP_TORN]:
-            shutil.rmtree(os.path.join(archive, name))
+        for old in sorted(each for each in os.listdir(archive) if each.startswith(TORN))[: 1 - KEEP_TORN]:
+            shutil.rmtree(os.path.join(archive, old))
     place = tempfile.mkdtemp(prefix=time.strftime(f"{kind}-%Y%m%dT%H%M%SZ-", time.gmtime()), dir=archive)
+    file = log_file.as_stream(stored)
     try:
-        _copy(file, [(start, end)], os.path.join(place, f"{os.path.basename(file.name)}.from-{start}"))
-        intact = list(intact_transactions(file, start, end))
+        _copy(stored, [(start, stored.size)], os.path.join(place, f"{name}.from-{start}"))
+        intact = list(intact_transactions(file, start, stored.size))
         if intact:
             parts = [(0, segment.read_head(file).end), *((each.start, each.end) for each in intact)]
-            _copy(file, parts, os.path.join(place, RECOVERED))
+            _copy(stored, parts, os.path.join(place, RECOVERED))
         durable_file.sync_directory(place)
         durable_file.sync_directory(archive)
     except OSError:
@@ -99,9 +92,8 @@ def save(file: BinaryIO, start: int, end: int, archive: str, kind: str) -> tuple
     return place, segment.as_set([each.gtid for each in intact])
 
 
-def _copy(file: BinaryIO, parts: Iterable[tuple[int, int]], path: str) -> None:
-    with open(durable_file.open_file(path, os.O_WRONLY | os.O_CREAT), "wb") as target:
+def _copy(stored: StoredLog, parts: Iterable[tuple[int, int]], path: str) -> None:
+    file, handle = log_file.as_stream(stored), durable_file.open_file(path, os.O_WRONLY | os.O_CREAT)
+    with open(handle, "wb") as target, log_file.writing(target, stored.key) as stream:
         for start, end in parts:
-            target.writelines(segment.chunks(file, start, end - start))
-        target.flush()
-        os.fsync(target.fileno())
+            stream.writelines(segment.chunks(file, start, end - start))

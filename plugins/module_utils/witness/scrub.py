@@ -42,8 +42,9 @@ class Scrub:
     def _verify(self, file: File) -> Iterator[None]:
         tail, gtids = self._witness.tail, []
         try:
-            with open(tail.path(file), "rb") as stream:
-                os.posix_fadvise(stream.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            with open(tail.path(file), "rb") as cached:
+                os.posix_fadvise(cached.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            with tail.reading(file) as stream:
                 for each in segment.transactions(stream, segment.read_head(stream).end, file.size, verify=True):
                     gtids.append(each.gtid)
                     yield

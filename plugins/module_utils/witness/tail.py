@@ -2,7 +2,7 @@
 """The transactions that a witness stores: numbered files (``segment.py``), of which only the last one grows.
 
 ``received`` grows only in ``sync``, so it never names a transaction that a power loss could remove. One thread writes;
-any thread may read ``view`` and call ``delete_oldest``.
+any thread may read ``view``, and call ``delete_oldest`` and ``encrypt``. Offsets and sizes are those of the content.
 """
 
 from __future__ import annotations
@@ -15,13 +15,15 @@ import os
 import re
 import threading
 import time
-from typing import BinaryIO, Optional, Union
+from typing import BinaryIO, ContextManager, Optional, Sequence, Union
 
-from ..binlog import events
+from ..binlog import events, log_file
+from ..binlog.log_file import StoredLog
+from ..binlog.log_keys import Key
 from ..errors import HaError
 from ..files import durable_file
 from ..gtid import EMPTY, GtidSet
-from ..services.service_log import WARNING, log
+from ..services.service_log import INFO, WARNING, log
 from . import forgotten, salvage, segment
 
 FILE_SIZE = 16 << 20
@@ -77,10 +79,18 @@ class Tail:
     newest file that was found damaged while the witness ran, or 0.
     """
 
-    def __init__(self, directory: str, server_id: int, file_size: int = FILE_SIZE, synced: GtidSet = EMPTY) -> None:
+    def __init__(
+        self,
+        directory: str,
+        server_id: int,
+        file_size: int = FILE_SIZE,
+        synced: GtidSet = EMPTY,
+        keys: Sequence[Key] = (),
+    ) -> None:
         """Open the files, and cut the last one before the first transaction that is incomplete or damaged.
 
         :param synced: transactions that are known to have been synced. A loss is recorded with ``forgotten``.
+        :param keys: those of encrypted files. The first is for new ones.
         :raises HaError: ``witness_damaged``.
         """
         self.directory = directory
@@ -88,7 +98,10 @@ class Tail:
         self._server_id = server_id
         self._file_size = file_size
         self._guard = threading.Lock()
-        self._handle: Optional[int] = None
+        self._keys = keys
+        self.encrypts = False
+        self._last_file: Optional[StoredLog] = None
+        self._was_cut = False
         self._number = 0
         self._complete = self._written = self._padded = 0
         self._unsynced: list[events.Gtid] = []
@@ -99,6 +112,19 @@ class Tail:
 
     def path(self, file: File) -> str:
         return os.path.join(self.directory, file.name)
+
+    def reading(self, file: File) -> ContextManager[BinaryIO]:
+        """Open a file's content.
+
+        :raises HaError: ``binlog_encrypted``.
+        """
+        return log_file.reading(self.path(file), self._keys)
+
+    def encrypt(self) -> None:
+        """Encrypt all that is written from the next transaction on. That outlasts a restart."""
+        if self._keys and not self.encrypts:
+            log(INFO, f"the binlog is encrypted, so new files are encrypted with the key {self._keys[0].name}")
+            self.encrypts = True
 
     def report_damage(self, file: File, cause: str) -> None:
         with self._guard:
@@ -123,26 +149,29 @@ class Tail:
             self._record_if_lost(synced - base)
             return View((), base)
         last = files.pop()
-        self._handle = os.open(self.path(last), os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC)
+        handle = os.open(self.path(last), os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC)
         # A killed process leaves unsynced data. And after a failed sync, only the disk shows what was written.
-        os.fdatasync(self._handle)
-        os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
-        with open(self.path(last), "rb") as stream:
+        os.fdatasync(handle)
+        os.posix_fadvise(handle, 0, 0, os.POSIX_FADV_DONTNEED)
+        self._last_file = StoredLog(handle, self.path(last), self._keys)
+        with self.reading(last) as stream:
             head = segment.read_head(stream)
             found = list(segment.transactions(stream, head.end, last.size, verify=True))
-            end = found[-1].end if found else head.end
-            received = last.previous | segment.as_set([each.gtid for each in found])
-            self._save_remainder(stream, last, end, synced - received)
+        end = found[-1].end if found else head.end
+        received = last.previous | segment.as_set([each.gtid for each in found])
+        self._save_remainder(last, end, synced - received)
         self.description, self._number = head.description, last.number
+        self.encrypts = bool(self._keys and self._last_file.key)
         self._truncate(end)
-        os.fdatasync(self._handle)
+        self._was_cut = True  # if not now, then perhaps before the restart
+        os.fdatasync(handle)
         durable_file.sync_directory(self.directory)
         self.last = (found[-1].gtid, found[-1].committed_at) if found else self._find_last(files)
         return View((*files, dataclasses.replace(last, size=end)), received)
 
     def _find_last(self, files: list[File]) -> Optional[tuple[events.Gtid, float]]:
         for file in reversed(files):
-            with open(self.path(file), "rb") as stream:
+            with self.reading(file) as stream:
                 found = list(segment.transactions(stream, segment.read_head(stream).end, file.size, verify=False))
             if found:
                 return found[-1].gtid, found[-1].committed_at
@@ -152,16 +181,18 @@ class Tail:
         if lost:
             forgotten.record(self.directory, f"its files end before {lost}, which it had synced")
 
-    def _save_remainder(self, stream: BinaryIO, file: File, start: int, lost: GtidSet) -> None:
+    def _save_remainder(self, file: File, start: int, lost: GtidSet) -> None:
         """Save the bytes that are about to be truncated, and record if they may hold acknowledged transactions."""
-        end = salvage.data_end(stream, start, file.size)
+        stored, archive = self._open_file, os.path.join(self.directory, ARCHIVE)
+        end = stored.data_end(start)
         if end == start:
             self._record_if_lost(lost)
             return
-        kind = salvage.TORN if not lost and salvage.is_torn(stream, start, end) else salvage.DAMAGED
+        is_torn = not lost and salvage.is_torn(log_file.as_stream(stored), start, end)
+        kind = salvage.TORN if is_torn else salvage.DAMAGED
         what = f"{file.name} was {kind} at offset {start}"
         try:
-            place, intact = salvage.save(stream, start, file.size, os.path.join(self.directory, ARCHIVE), kind)
+            place, intact = salvage.save(stored, file.name, start, archive, kind)
         except OSError as error:
             # A failover may need this witness, and nothing needs a part of an unacknowledged transaction.
             if kind != salvage.TORN or error.errno not in (errno.ENOSPC, errno.EDQUOT):
@@ -174,11 +205,14 @@ class Tail:
             forgotten.record(self.directory, f"its file {what} (the rest is saved in {place})")
 
     def _read_file(self, number: int) -> File:
-        with open(self.path(File(number, EMPTY, 0)), "rb") as stream:
-            try:
-                return File(number, segment.read_head(stream).previous, os.fstat(stream.fileno()).st_size)
-            except HaError as error:
-                raise self._damaged(f"{stream.name}: {error.message}") from error
+        file = File(number, EMPTY, 0)
+        try:
+            with self.reading(file) as stream:
+                return File(number, segment.read_head(stream).previous, stream.seek(0, os.SEEK_END))
+        except HaError as error:
+            if error.code == log_file.NO_KEY:
+                raise self._damaged(error.message, "Put back a lost key file, and start the witness. Or: ") from error
+            raise self._damaged(f"{self.path(file)}: {error.message}") from error
 
     def _read_index(self) -> tuple[GtidSet, int]:
         try:
@@ -188,12 +222,13 @@ class Tail:
         except (FileNotFoundError, KeyError, TypeError, ValueError, HaError) as error:
             raise self._damaged(f"cannot read {INDEX}") from error
 
-    def _damaged(self, why: str) -> HaError:
+    def _damaged(self, why: str, first: str = "") -> HaError:
         return HaError(
             "witness_damaged",
             f"the witness may have lost transactions that it acknowledged: {why}",
             evidence={"directory": self.directory},
-            next_step=f"Move {self.directory} away, and run the playbook lossless.mysql_ha.site with the primary up.",
+            next_step=f"{first}Move {self.directory} away, and run the playbook lossless.mysql_ha.site with the primary"
+            " up.",
         )
 
     # --- writing -----------------------------------------------------------------------------------------------------
@@ -201,25 +236,24 @@ class Tail:
     def describe(self, event: bytes) -> None:
         """Begin a new file, unless the last one has the format that this Format_description event describes."""
         described = segment.description(event, self._server_id)
-        if self._handle is None or described != self.description:
+        if self._last_file is None or described != self.description:
             self.sync()
             self._begin_file(described)
 
     def write(self, data: Union[bytearray, memoryview]) -> None:
-        done = os.pwrite(self._open_handle, data, self._written)
-        while done < len(data):
-            done += os.pwrite(self._open_handle, data[done:], self._written + done)
-        self._written += done
+        offset, self._written = self._written, self._written + len(data)
+        self._open_file.write(offset, data)
 
     def pad(self) -> None:
         """Prepare the file for the next small transactions, if there is space."""
-        if self._handle is not None and self._padded <= self._written:
+        if self._last_file is not None and self._padded <= self._written:
             self._padded = self._written + len(_PADDING)
             with contextlib.suppress(OSError):
-                os.pwrite(self._handle, _PADDING, self._written)
+                self._last_file.write_stored(self._written, _PADDING)
 
     def _truncate(self, size: int) -> None:
-        os.ftruncate(self._open_handle, size)
+        self._was_cut |= size < self._written
+        self._open_file.truncate(size)
         self._complete = self._written = self._padded = size
 
     def completed(self, gtid: events.Gtid, length: int, committed_at: float = 0.0) -> None:
@@ -232,7 +266,7 @@ class Tail:
         """Make the complete transactions durable, with one system call for all of them."""
         if not self._unsynced:
             return
-        os.fdatasync(self._open_handle)
+        os.fdatasync(self._open_file.handle)
         self.last = (self._unsynced[-1], self._committed_at)
         added, self._unsynced = segment.as_set(self._unsynced), []
         with self._guard:
@@ -241,7 +275,13 @@ class Tail:
 
     @property
     def file_is_full(self) -> bool:
-        return self._complete >= self._file_size
+        """Return whether the next transaction needs a new file.
+
+        A plain file ends when encryption begins. An encrypted one ends at a cut, so that no key stream is used twice.
+        """
+        last = self._last_file
+        must_end = last is not None and (self._was_cut if last.key else self.encrypts)
+        return must_end or self._complete >= self._file_size
 
     def rotate(self) -> None:
         """Begin a new file if the last one is full. Call it between two transactions."""
@@ -252,26 +292,28 @@ class Tail:
     def discard_unsynced(self) -> None:
         """Remove all that was written since the last successful ``sync``. None of it was acknowledged."""
         self._unsynced = []
-        if self._handle is not None:
+        if self._last_file is not None:
             self._truncate(self.view.files[-1].size)
 
     @property
-    def _open_handle(self) -> int:
-        if self._handle is None:
+    def _open_file(self) -> StoredLog:
+        if self._last_file is None:
             raise HaError("stream_damaged", "the source sent a transaction before a Format_description event")
-        return self._handle
+        return self._last_file
 
     def _begin_file(self, described: bytes) -> None:
-        if self._handle is not None:
+        if self._last_file is not None:
             # Only the last file may end in padding.
             self._truncate(self._complete)
-            os.fdatasync(self._handle)
+            os.fdatasync(self._last_file.handle)
         head = segment.head_bytes(described, self.view.received, self._server_id)
         file, temporary = File(self._number + 1, self.view.received, len(head)), os.path.join(self.directory, "new")
         handle = durable_file.open_file(temporary, os.O_RDWR | os.O_CREAT | os.O_TRUNC)
         try:
-            with open(handle, "wb", closefd=False) as stream:
+            key = self._keys[0] if self.encrypts else None
+            with open(handle, "wb", closefd=False) as new, log_file.encrypting(new, key) as stream:
                 stream.write(head)
+            stored = StoredLog(handle, self.path(file), self._keys)
             os.fdatasync(handle)
             os.rename(temporary, self.path(file))
             durable_file.sync_directory(self.directory)
@@ -281,16 +323,16 @@ class Tail:
                 os.unlink(self.path(file))
             raise
         self.close()
-        self._handle, self._number, self.description = handle, file.number, described
+        self._last_file, self._number, self.description, self._was_cut = stored, file.number, described, False
         self._complete = self._written = self._padded = file.size
         with self._guard:
             self.view = View((*self.view.files, file), self.view.received)
         write_index(self.directory, EMPTY, file.number)
 
     def close(self) -> None:
-        handle, self._handle = self._handle, None
-        if handle is not None:
-            os.close(handle)
+        last, self._last_file = self._last_file, None
+        if last is not None:
+            os.close(last.handle)
 
     # --- deleting ----------------------------------------------------------------------------------------------------
 

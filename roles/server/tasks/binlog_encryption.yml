@@ -18,10 +18,3 @@
       not start. Set mysql_ha_keyring to file. Nothing was changed.
     quiet: true
   when: not __server_has_keyring
-
-- name: Binlog encryption | Warn that witnesses store plain text
-  ansible.builtin.debug:
-    msg: >-
-      WARNING: binlog_encryption does not cover the files of witnesses and sidecars. Keep their directory on an encrypted
-      file system (docs/encrypted-binlogs.md).
-  when: server_acknowledgement == 'witness' or query('lossless.mysql_ha.members', witnesses=true) | length > 0

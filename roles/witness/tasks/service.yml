@@ -48,6 +48,11 @@
         group: root
         mode: "0644"
 
+- name: Service | Install mysql-ha-decrypt
+  lossless.mysql_ha.mysql_host_files:
+    files: ["{{ __witness_decrypt }}"]
+  when: not witness_is_sidecar | bool
+
 - name: Service | Issue or install the certificate
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server

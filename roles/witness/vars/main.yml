@@ -5,6 +5,7 @@ __witness_library: /usr/lib/lossless-mysql-ha
 __witness_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.witness
 __witness_etc: /etc/lossless-mysql-ha/witness
 __witness_config: "{{ __witness_etc }}/witness.json"
+__witness_keys: /run/{{ __witness_unit }}/archive-keys
 __witness_directory: "{{ lookup('lossless.mysql_ha.value', 'witness_directory') }}"
 __witness_run: [env, PYTHONDONTWRITEBYTECODE=1, "PYTHONPATH={{ __witness_library }}", "{{ witness_python }}", -m]
 __witness_address: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address') }}"
@@ -16,6 +17,17 @@ __witness_server_id: >-
   {%- set derived.value = derived.value * 256 + (part | int) -%}
   {%- endfor -%}
   {{ lookup('lossless.mysql_ha.value', 'mysql_ha_server_id') or derived.value }}
+
+# A database host gets this command from the role server.
+__witness_decrypt:
+  path: /usr/local/bin/mysql-ha-decrypt
+  content: >-
+    {{ lookup('ansible.builtin.template', role_path ~ '/../server/templates/mysql-ha-decrypt.j2', template_vars={
+         'server_python': witness_python, '__server_library': __witness_library,
+         '__server_package': __witness_package | splitext | first}) }}
+  owner: root
+  group: root
+  mode: "0755"
 
 __witness_restarts_for:
   - "{{ __witness_library }}/**/*.py"

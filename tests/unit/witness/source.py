@@ -33,17 +33,24 @@ def description():
     return format_not_in_use(next(fake_source.events(samples.content("plain"))))
 
 
-def filled(directory, count=None, file_size=tails.FILE_SIZE):
-    """Return a new tail with that many transactions, each synced."""
-    tails.write_index(str(directory), EMPTY, 0)
-    tail = tails.Tail(str(directory), 7, file_size)
+def append(tail, chosen):
+    """Store these transactions as the receiver does, each synced."""
     tail.describe(description())
-    for gtid, data, *_rest in transactions()[:count]:
+    for gtid, data, *_rest in chosen:
+        tail.rotate()
         tail.write(bytearray(data))
         tail.completed(gtid, len(data))
         tail.sync()
         tail.rotate()
         tail.pad()
+
+
+def filled(directory, count=None, file_size=tails.FILE_SIZE, keys=()):
+    """Return a new tail with that many transactions. With keys, it is encrypted."""
+    tails.write_index(str(directory), EMPTY, 0)
+    tail = tails.Tail(str(directory), 7, file_size, keys=keys)
+    tail.encrypt()
+    append(tail, transactions()[:count])
     tail.discard_unsynced()
     return tail
 

@@ -49,7 +49,7 @@ def change(path, number, how):
 
 def is_torn(data):
     file = io.BytesIO(data + bytes(600))
-    return salvage.is_torn(file, 0, salvage.data_end(file, 0, len(data) + 600))
+    return salvage.is_torn(file, 0, len(data.rstrip(b"\0")))
 
 
 def test_every_prefix_is_torn_and_every_flipped_bit_is_damage():
