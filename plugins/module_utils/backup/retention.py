@@ -12,7 +12,7 @@ Weekly, monthly and yearly backups are kept without the binlog after them. What 
 for some days.
 
 Days are counted back from the newest archived transaction, not from today. So nothing expires because archiving stops
-or a clock jumps.
+or one host's clock jumps. For a jump on all hosts, see ``retention_period``.
 """
 
 from __future__ import annotations
@@ -24,12 +24,11 @@ from typing import Collection, Iterable, Mapping, Optional, Sequence, Union
 
 from ..coerce import utc
 from ..refusal import Reason, Refusal
-from . import long_term
+from . import long_term, retention_period
 from .contents import PASS, Contents, FullBackup, Recalled
 from .coverage import ArchivedBinlog, TimeRange, ranges_by_timeline, uncovered_ranges, union
 from .index import Closed
-
-DAY = 86400.0
+from .retention_period import DAY
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,8 +118,9 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     current = spans[stream.timeline]
     if not current:
         return Plan((), (), {})
-    kept = _retained(contents, current, policy)
-    start = min(now, _newest(contents, current)) - policy.days * DAY
+    kept = _retained(contents, current, policy, now)
+    end = min(now, _newest(contents, current))
+    start, steady_until = retention_period.find(contents, end, policy.days)
     if not policy.days:
         start = min(current[name].start for name in kept)
     # The current timeline comes first, so that the others reuse its backups.
@@ -136,7 +136,9 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     retained = [full for full in contents.fulls if full.name in kept and not full.problem]
     held = contents.recalled if now < contents.recalled.until else Recalled()
     files = tuple(file for file in stream.unneeded(retained, live) if (file.epoch, file.file) not in held.files)
-    standalone = {name: why for name, why in _standalone(contents, held, policy, now).items() if name not in kept}
+    # A period that only a wrong clock has begun must not displace the oldest one.
+    wanted = {**_standalone(contents, held, policy, steady_until), **_standalone(contents, held, policy, now)}
+    standalone = {name: why for name, why in wanted.items() if name not in kept}
     kept.update(standalone)
     expired = [
         ExpiredBackup(full.name, found.get(full.name, TimeRange(full.manifest.finished_at, full.manifest.finished_at)))
@@ -180,11 +182,13 @@ def _overall_spans(timelines: Iterable[Mapping[str, TimeRange]]) -> dict[str, Ti
     return found
 
 
-def _retained(contents: Contents, found: Mapping[str, TimeRange], policy: Policy) -> dict[str, str]:
+def _retained(contents: Contents, found: Mapping[str, TimeRange], policy: Policy, now: float) -> dict[str, str]:
     """Return the full backups to retain whatever their age, each with the reason. There is at least one."""
-    usable = _newest_first(contents, found)
-    kept = {full.name: f"one of the newest {policy.fulls}" for full in usable[: policy.fulls]}
-    kept.setdefault(usable[0].name, "the newest one")
+    kept = {name: "dated in the future" for name, span in found.items() if span.start > now}
+    usable = [full for full in _newest_first(contents, found) if full.name not in kept]
+    kept.update({full.name: f"one of the newest {policy.fulls}" for full in usable[: policy.fulls]})
+    if usable:
+        kept.setdefault(usable[0].name, "the newest one")
     proven = [full for full in usable if full.proven_at is not None]
     proven = proven or [full for full in usable if any(proof.verdict == PASS for proof in full.proofs)]
     if proven:
