@@ -119,7 +119,7 @@ def test_backup_in_an_archive_storage_class_blocks_no_other(lost, monkeypatch, f
         readable = [name for name in names if name != f"full/{lost.names[0]}/{file}"]
         get(readable, directory)
         if len(readable) < len(names):
-            raise HaError("offsite_failed", "rclone: Object in GLACIER, restore first")
+            raise HaError("offsite_failed", "rclone: Object in DEEP_ARCHIVE, restore first")
 
     monkeypatch.setattr(lost.remote, "get", get_unless_archived)
     found = lost.download(ALL)

@@ -22,7 +22,7 @@ LARGE = 256 << 20
 """The download of a file of this size or more is resumed. Smaller files are downloaded in batches and restarted."""
 THREADS = 4
 ARCHIVED = "it is in an archive storage class, and must first be restored on the remote"
-_ARCHIVE_ERROR = re.compile(r"GLACIER|InvalidObjectState|BlobArchived")
+_ARCHIVE_ERROR = re.compile(r"restore first|GLACIER|InvalidObjectState|BlobArchived")
 _CHUNK = 1 << 20
 
 
