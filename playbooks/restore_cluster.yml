@@ -219,6 +219,8 @@
   vars_files: *shared
   roles:
     - role: lossless.mysql_ha.backup
+      vars:
+        __backup_continues: "{{ not restore_is_copy }}"
   tasks:
     # The original's backups roll forward into a restored cluster, but not into a copy.
     - name: Give the copy its first full backup

@@ -33,4 +33,6 @@
 - name: Update the backup services
   ansible.builtin.include_role:
     name: lossless.mysql_ha.backup
+  vars:
+    __backup_continues: true
   when: services_backup.stat.exists

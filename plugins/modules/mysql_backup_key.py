@@ -89,6 +89,12 @@ encryption_keys:
       binlog_files: 12
       full_backups: [20261223T011500Z-clone]
       line: "key 5f1c9a0be4d27c63 (current): binlog files: 12, full backups: 1 (newest: 20261223T011500Z-clone)"
+unencrypted:
+  description: The finished binlog files and full backups in the repository that are not encrypted.
+  returned: success
+  type: dict
+  version_added: 0.4.0
+  sample: {binlog_files: 3, full_backups: [20261222T011500Z-clone]}
 public_keys:
   description: The public key that verifies the signatures of each key, by key ID. These are not secret.
   returned: success

@@ -32,9 +32,17 @@ PATH = "/catalogue"
 
 
 class CatalogueHandler:
-    """Request handler for the catalogue. ``days`` is the PITR window."""
+    """Request handler for the catalogue. ``days`` is the PITR window. For the waiver, see ``Settings``."""
 
-    def __init__(self, repository: Repository, token: str, days: float, clock: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self,
+        repository: Repository,
+        token: str,
+        days: float,
+        clock: Callable[[], float] = time.time,
+        *,
+        allow_unencrypted_offsite: bool = False,
+    ) -> None:
         """Prepare to serve the repository's catalogue to clients that present the token.
 
         :raises HaError: ``token_unset``.
@@ -50,6 +58,7 @@ class CatalogueHandler:
         self._repository = repository
         self._token = token
         self._days = days
+        self._allow_unencrypted_offsite = allow_unencrypted_offsite
         self._clock = clock
         self._lock = threading.Lock()
         self._cached: Optional[dict[str, Any]] = None
@@ -71,7 +80,7 @@ class CatalogueHandler:
             return failure(error)
 
     def catalogue(self) -> dict[str, Any]:
-        """Return the result of ``Catalogue.as_json``, with ``jobs``, ``copies`` and ``free_disk_ratio``."""
+        """Return the result of ``Catalogue.as_json``, with the jobs, the copies, the free space and the waiver."""
         with self._lock:
             now = self._clock()
             if self._cached is None or not 0 <= now - self._cached["at"] < CACHE_S:
@@ -80,25 +89,26 @@ class CatalogueHandler:
                 self._cached = catalogue(contents, self._days, now).as_json()
                 self._cached["jobs"] = [job.as_result() for job in jobs.read(self._repository)]
                 self._cached["copies"] = restored_copies.read(self._repository)
+                self._cached["allow_unencrypted_offsite"] = self._allow_unencrypted_offsite
                 with contextlib.suppress(OSError, ZeroDivisionError):
                     disk = shutil.disk_usage(self._repository.full)
                     self._cached["free_disk_ratio"] = round(disk.free / (disk.free + disk.used), 3)
             return self._cached
 
 
-def serve(repository: Repository, *, address: str, port: int, token: str, days: float, log: LogFunction) -> Listeners:
-    """Serve requests in threads until ``close()`` is called on the result.
+def serve(repository: Repository, *, address: str, port: int, token: str, log: LogFunction, **shown: Any) -> Listeners:
+    """Serve requests in threads until ``close()`` is called on the result. ``shown``: see ``CatalogueHandler``.
 
     :raises HaError: ``listen_failed``, ``token_unset``.
     """
-    site = Site(CatalogueHandler(repository, token, days).answer, log, "the catalogue", THREADS, HEADERS)
+    site = Site(CatalogueHandler(repository, token, **shown).answer, log, "the catalogue", THREADS, HEADERS)
     listeners = Listeners()
     port = listeners.listen(address, port, site)
     log(service_log.INFO, f"serving the catalogue of {repository.cluster} on {address}, port {port}")
     return listeners
 
 
-def serve_https(repository: Repository, https: settings.Https, *, days: float, log: LogFunction) -> Listeners:
+def serve_https(repository: Repository, https: settings.Https, *, log: LogFunction, **shown: Any) -> Listeners:
     """Serve requests over TLS in threads until ``close()`` is called on the result.
 
     :raises HaError: ``config_unreadable``, ``listen_failed``, ``token_unset``.
@@ -114,7 +124,7 @@ def serve_https(repository: Repository, https: settings.Https, *, days: float, l
             evidence={"path": https.certificate},
             next_step=f"Delete {https.certificate}, and run the playbook lossless.mysql_ha.backup to generate another.",
         ) from error
-    answer = CatalogueHandler(repository, https.token, days).answer
+    answer = CatalogueHandler(repository, https.token, **shown).answer
     listeners = Listeners()
     port = listeners.listen(
         https.address, https.port, Site(answer, log, "the catalogue", THREADS, evict_slow=True, tls=context)
@@ -132,12 +142,13 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     with contextlib.ExitStack() as stack:
         try:
             config = settings.load(options.config)
-            repository, days = Repository.open(config.directory, config.cluster), config.policy.promise
+            repository = Repository.open(config.directory, config.cluster)
+            shown = {"days": config.policy.promise, "allow_unencrypted_offsite": config.allow_unencrypted_offsite}
             if config.https is not None:
-                stack.callback(serve_https(repository, config.https, days=days, log=service_log.log).close)
+                stack.callback(serve_https(repository, config.https, log=service_log.log, **shown).close)
             if config.token or config.https is None:
                 address, port, token = config.listen_address, config.listen_port, config.token
-                plain = serve(repository, address=address, port=port, token=token, days=days, log=service_log.log)
+                plain = serve(repository, address=address, port=port, token=token, log=service_log.log, **shown)
                 stack.callback(plain.close)
         except HaError as error:
             service_log.log(service_log.ERROR, str(error))

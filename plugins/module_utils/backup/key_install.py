@@ -277,7 +277,15 @@ def _report(facts: KeyFacts, usage: Mapping[str, Usage], changes: Sequence[str])
     outdated = facts.current != facts.installed or any(
         each.open_file and identifier != facts.current for identifier, each in usage.items()
     )
-    values = {"key_id": facts.current, "encryption_keys": keys, "restart_archiver": outdated}
+    plain = usage.get("", Usage())
+    # The archiver encrypts the open file when it gets a key.
+    unencrypted = {"binlog_files": plain.binlog_files - bool(plain.open_file), "full_backups": plain.full_backups}
+    values = {
+        "key_id": facts.current,
+        "encryption_keys": keys,
+        "unencrypted": unencrypted,
+        "restart_archiver": outdated,
+    }
     return Report(changes, values, warnings)
 
 

@@ -5,13 +5,17 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import re
 from typing import Iterable, Iterator, Optional
 
 from ..errors import HaError
 from .file_codec import ENC, key_id_of
 from .keyring import find_key, key_not_available
+from .manifest import MANIFEST
 from .repository import FULL, STREAM
 from .stream.partial_binlog import ENDING
+
+_PLAIN_BINLOG = re.compile(r"\.\d{6,}(\.zst)?$")
 
 
 @dataclasses.dataclass
@@ -24,14 +28,14 @@ class Usage:
 
 
 def scan(directory: str) -> dict[str, Usage]:
-    """Return the usage of each key by its ID. The key ``""`` has the unencrypted binlog files that are still open.
+    """Return the usage of each key by its ID. The key ``""`` has what is not encrypted.
 
     :raises HaError: ``stored_unreadable``.
     """
     found: dict[str, Usage] = {}
     for path in _files(os.path.join(directory, STREAM)):
         identifier = _identifier(path)
-        if identifier or path.endswith(ENDING):
+        if identifier or path.endswith(ENDING) or _PLAIN_BINLOG.search(path):
             usage = found.setdefault(identifier, Usage())
             usage.binlog_files += 1
             if path.endswith((ENDING, ENDING + ENC)):
@@ -39,7 +43,7 @@ def scan(directory: str) -> dict[str, Usage]:
     for entry in _entries(os.path.join(directory, FULL)):
         # All files of a full backup have the same key.
         identifier = next(filter(None, map(_identifier, _files(entry.path))), "")
-        if identifier:
+        if identifier or os.path.exists(os.path.join(entry.path, MANIFEST)):
             found.setdefault(identifier, Usage()).full_backups.append(entry.name)
     return found
 

@@ -31,6 +31,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "token": (str, ""),
     "token_file": (str, ""),
     "https": (dict, {}),
+    "allow_unencrypted_offsite": (bool, False),
 }
 _HTTPS_REQUIRED: Mapping[str, Kind] = {"port": int, "certificate": str, "key": str, "token_file": str}
 
@@ -51,6 +52,7 @@ class Settings:
     """The settings of one cluster's catalogue server and retention.
 
     :param token: the bearer token that grants read access to the catalogue.
+    :param allow_unencrypted_offsite: the status does not warn of an off-site copy without a key.
     """
 
     directory: str
@@ -60,6 +62,7 @@ class Settings:
     listen_port: int = PORT
     token: str = dataclasses.field(default="", repr=False)
     https: Optional[Https] = None
+    allow_unencrypted_offsite: bool = False
 
 
 def load(path: str) -> Settings:
@@ -95,6 +98,7 @@ def load(path: str) -> Settings:
         listen_port=found["listen_port"],
         token=token,
         https=_https(document, found["https"]) if found["https"] else None,
+        allow_unencrypted_offsite=found["allow_unencrypted_offsite"],
     )
 
 

@@ -53,6 +53,7 @@ backup_offsite_bandwidth: 0
 backup_offsite_rpo: 300
 backup_offsite_bring_back: ""
 backup_offsite_accept_partial: false
+backup_offsite_allow_unencrypted: false
 backup_offsite_verification_on_calendar: ""
 
 # --- the source of a copy of another cluster, for the entry point prepare_restore ---

@@ -198,6 +198,11 @@ argument_specs:
           - When the newest backup is downloaded, restored from the off-site copy alone and compared with the live
             cluster, as a C(systemd.time) calendar expression. Empty for never. Needs a schedule in O(backup_fulls).
         type: str
+      backup_offsite_allow_unencrypted:
+        description:
+          - Allow off-site copies of backups and binlog files that are neither encrypted nor signed. Otherwise
+            O(backup_offsite_remote) needs an encryption key.
+        type: bool
       backup_offsite_accept_partial:
         description:
           - Set with C(-e) for one run after the error C(offsite_damaged). The download then uses the binlog as far as

@@ -1,6 +1,24 @@
 ---
 # Off-site copies. A download must finish before the ownership transfer service (custody) initializes a repository in
 # the empty directory.
+- name: Off-site | Read the remote that is in use
+  ansible.builtin.slurp:
+    src: "{{ __backup_configuration }}/offsite.json"
+  register: __backup_offsite_before
+  failed_when: false
+
+- name: Off-site | Refuse to upload unencrypted files to a new remote
+  ansible.builtin.assert:
+    that: >-
+      not __backup_must_encrypt or not __backup_keys.unencrypted.values() | list is any
+      or (__backup_offsite_before.content | default('e30=') | b64decode | from_json).remote | default('') == backup_offsite_remote
+    fail_msg: >-
+      {{ backup_directory }} has {{ __backup_keys.unencrypted.full_backups | length }} full backups and
+      {{ __backup_keys.unencrypted.binlog_files }} binlog files from before the key, which would be uploaded unencrypted.
+      Start a new repository with another mysql_ha_backup_directory, or leave backup_offsite_remote empty until
+      retention has removed them. To upload them as they are, run this once with -e backup_offsite_allow_unencrypted=true.
+    quiet: true
+
 - name: Off-site | Install rclone and create the off-site user
   ansible.builtin.include_tasks: offsite_install.yml
 

@@ -24,6 +24,16 @@
       leave it empty. Nothing was changed.
     quiet: true
 
+# A restore, or a change of passwords, must not stop at uploads that were already running.
+- name: Preflight | Require a key for off-site copies
+  ansible.builtin.assert:
+    that: backup_offsite_remote == '' or __backup_key_file != '' or not __backup_must_encrypt
+    fail_msg: >-
+      backup_offsite_remote is set without a key, so the rows would leave the site unencrypted and unsigned. Generate a
+      key with openssl rand -base64 32, and put it into the vault as mysql_ha_backup_key. To upload them as they are, set
+      backup_offsite_allow_unencrypted to true. The backup host was not changed, and running uploads continue.
+    quiet: true
+
 - name: Preflight | Require the password of the backup account
   ansible.builtin.assert:
     that: __backup_fulls | length == 0 or backup_full_password | length > 0

@@ -31,6 +31,7 @@ __backup_checks:
   verification: "{{ __backup_check | replace(__backup_package, __backup_verification_package) }}.service --check --config %s"
 __backup_verification_package: "{{ __backup_package | replace('.backup', '.verification') }}"
 __backup_is_verified: "{{ backup_verification_on_calendar != '' and __backup_fulls | length > 0 }}"
+__backup_must_encrypt: "{{ not (backup_offsite_allow_unencrypted | bool or __backup_continues | default(false)) }}"
 __backup_can_verify_offsite: "{{ backup_offsite_remote != '' and __backup_fulls | length > 0 }}"
 __backup_verification_follows: "{{ backup_verification_on_calendar == 'after_backup' }}"
 __backup_verification_calendar: "{{ '*-*-* 03:40:00' if __backup_verification_follows else backup_verification_on_calendar }}"
@@ -56,6 +57,7 @@ __backup_removal_file: >-
       'keep_yearly': backup_keep_yearly | int} }}
 __backup_catalogue_file: >-
   {{ __backup_removal_file | combine({'listen_address': backup_listen_address, 'listen_port': backup_listen_port | int,
+     'allow_unencrypted_offsite': backup_offsite_allow_unencrypted | bool,
      'token': backup_token, 'https': __backup_https if backup_https_port | int else {}}) }}
 __backup_https: >-
   {{ {'address': backup_https_address,

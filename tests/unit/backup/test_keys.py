@@ -298,3 +298,15 @@ def test_documented_script_and_command_decrypt_a_file(host: Host, tmp_path: Path
     by_command.unlink()
     os.truncate(path, os.path.getsize(path) - 1)
     assert run(old_key).returncode == 1 and decrypt.main(arguments) == 1 and not by_command.exists()
+
+
+def test_finished_files_from_before_the_key_are_reported(tmp_path: Path) -> None:
+    host = Host(tmp_path, pwd.getpwuid(os.geteuid()).pw_name)
+    assert host.install(A).values["unencrypted"] == {"binlog_files": 0, "full_backups": []}
+    host.archive(None)
+    host.full_backup("encrypted", A)
+    for name in ("encrypted", "plain"):
+        Path(host.repository.full, name).mkdir(exist_ok=True)
+        Path(host.repository.full, name, "manifest.json").touch()
+    assert len(host.open_files()) == 1
+    assert host.install(A).values["unencrypted"] == {"binlog_files": len(FILES) - 1, "full_backups": ["plain"]}

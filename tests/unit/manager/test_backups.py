@@ -94,6 +94,7 @@ def test_catalogue_describes_two_week_repository(host: Host) -> None:
     code, data = host.ask()
     world = schedule(NOW)
     assert 0 < data.pop("free_disk_ratio") <= 1 and data.pop("jobs") == data.pop("copies") == []
+    assert data.pop("allow_unencrypted_offsite") is False
     assert code == 200 and data == json.loads(
         json.dumps(backup_catalogue.catalogue(world.contents, 15, world.now).as_json())
     )
@@ -389,7 +390,19 @@ def copied(**changes: Any) -> dict[str, Any]:
     data = backups(5)
     given = {"at": NOW, "whole_at": NOW - 900, "through": NOW - 3600, "behind": 0, "trouble": ""}
     given = {**given, "rpo_s": 40.0, "rpo_limit_s": 300.0, **changes}
-    return {**data, "catalogue": {**data["catalogue"], "offsite": given, "free_disk_ratio": 0.5}}
+    fulls = [{**each, "signed": True} for each in data["catalogue"]["fulls"]]
+    return {**data, "catalogue": {**data["catalogue"], "offsite": given, "fulls": fulls, "free_disk_ratio": 0.5}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "warns"), [({}, True), ({"allow_unencrypted_offsite": True}, False), ({"offsite": None}, False)]
+)
+def test_unencrypted_offsite_copy_needs_attention_unless_it_is_allowed(changes: dict[str, Any], warns: bool) -> None:
+    data = copied()
+    data["catalogue"]["fulls"][-1]["signed"] = False
+    data["catalogue"].update(changes)
+    found = backup_status.assess_backups({"backups": data}, NOW)
+    assert found is not None and found.attention == ("mysql_ha_backup_key" in found.next_step) == warns
 
 
 def test_offsite_status_is_shown() -> None:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from pathlib import Path
 from typing import Any
@@ -62,6 +63,48 @@ def test_old_rclone_is_refused(before: str, installed: str | None, refused: bool
         "__backup_rclone_installed": {"skipped": True} if installed is None else {"stdout": installed},
     }
     assert evaluated("backup", trust_as_template(f"{{{{ {task['when']} }}}}"), results, task["vars"]) is refused
+
+
+def passes(file: str, name: str, variables: dict[str, Any]) -> bool:
+    that = tasks("backup", file)[name]["ansible.builtin.assert"]["that"]
+    given = {"backup_offsite_remote": "offsite:bucket/ledger", **variables}
+    return evaluated("backup", trust_as_template(f"{{{{ {that} }}}}"), given, {})
+
+
+@pytest.mark.parametrize(
+    ("given", "accepted"),
+    [
+        ({}, False),
+        ({"backup_offsite_allow_unencrypted": "false"}, False),
+        ({"backup_offsite_allow_unencrypted": "true"}, True),
+        ({"backup_offsite_remote": ""}, True),
+        ({"mysql_ha_backup_key": base64.b64encode(bytes(range(32))).decode()}, True),
+        ({"backup_key_file": "/etc/keys/backup.key"}, True),
+        ({"__backup_continues": True}, True),
+    ],
+)
+def test_remote_needs_a_key_or_a_waiver(given: dict[str, Any], accepted: bool) -> None:
+    assert passes("preflight", "Preflight | Require a key for off-site copies", given) is accepted
+
+
+@pytest.mark.parametrize(
+    ("files", "fulls", "remote_in_use", "accepted"),
+    [
+        (0, [], None, True),
+        (3, [], None, False),
+        (0, ["20260101T010000Z-clone"], "offsite:other", False),
+        (3, ["20260101T010000Z-clone"], "offsite:bucket/ledger", True),
+    ],
+)
+def test_files_from_before_the_key_go_to_no_new_remote(files, fulls, remote_in_use, accepted) -> None:
+    content = base64.b64encode(json.dumps({"remote": remote_in_use}).encode()).decode()
+    given = {
+        "__backup_keys": {"unencrypted": {"binlog_files": files, "full_backups": fulls}},
+        "__backup_offsite_before": {"content": content} if remote_in_use else {},
+    }
+    name = "Off-site | Refuse to upload unencrypted files to a new remote"
+    assert passes("offsite", name, given) is accepted
+    assert passes("offsite", name, {**given, "backup_offsite_allow_unencrypted": True})
 
 
 @pytest.mark.parametrize(

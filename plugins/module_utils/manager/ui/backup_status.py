@@ -83,10 +83,13 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
     why += ["The off-site RPO exceeds its limit."] if is_late else []
     why += [f"The off-site copy is failing: {offsite['trouble']}."] if offsite.get("trouble") else []
     why += offsite_history.conflicts(data)
+    is_exposed = _uploads_unencrypted(data)
+    why += ["The newest full backup has no key, so it leaves the site unencrypted and unsigned."] if is_exposed else []
     steps = [
         window.get("mend") if state == BROKEN else "",
         _UNREACHABLE_HINT if unreachable else "",
         _OFFSITE_HINT if lacks_copies else "",
+        _ENCRYPTION_HINT if is_exposed else "",
         _VERIFICATION_HINT if failed_verifications(data) else "",
     ]
     steps += [each.get("next_step") for each in (*failed_schedules(data), *damages)]
@@ -95,6 +98,7 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
         attention=_needs_operator(window, state)
         or unreachable
         or lacks_copies
+        or is_exposed
         or bool(damages or failed_schedules(data) or failed_verifications(data)),
         headline=_headline(data, window, state),
         why=tuple(why),
@@ -106,6 +110,12 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
     )
 
 
+def _uploads_unencrypted(data: Fields) -> bool:
+    """Judge by the newest backup, which is signed if there is a key. The backup host may run an earlier release."""
+    newest = fulls(data)[-1:] if data.get("offsite") and not data.get("allow_unencrypted_offsite") else ()
+    return any(full.get("signed") is False for full in newest)
+
+
 def _needs_operator(window: Fields, state: str) -> bool:
     return state not in (KEPT, YOUNG) and real(window.get("until")) is None
 
@@ -115,6 +125,10 @@ _UNREACHABLE_HINT = (
     " If that host was replaced, run the playbook lossless.mysql_ha.backup."
 )
 _OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u 'lossless-mysql-ha-offsite*' on the backup host."
+_ENCRYPTION_HINT = (
+    "Set mysql_ha_backup_key, or backup_offsite_allow_unencrypted, and run the playbook lossless.mysql_ha.backup. With"
+    " a key, this warning ends at the next full backup."
+)
 _VERIFICATION_HINT = "For the remedy, run journalctl -u 'lossless-mysql-ha-verification@*' on the backup host."
 
 
