@@ -483,17 +483,24 @@ class Planner:
             return None
         if len(active) >= self._k and len(self.acknowledgers) > self._k:
             return None  # another replica can take its place first
-        if len([s for s in self.acknowledgers if s.server_uuid in self.registered]) < self._k:
-            return None  # no clone would let the primary commit
+        if not self._can_commit_after_clone():
+            return None
         refusal = refusals.check_clone_of_registered(self.situation, self.term, state, own, [s.name for s in waiting])
         return Refusal((refusal,)) if refusal else self._clone(state, self._data_to_overwrite(state) or "", True)
 
+    def _can_commit_after_clone(self) -> bool:
+        return len([s for s in self.acknowledgers if s.server_uuid in self.registered]) >= self._k
+
     def _clone(self, state: ServerState, wipes: str, registered: bool = False) -> Decision:
         if state.server_uuid in self.registered and not registered:
+            outage = (
+                " Or accept an outage until the clone ends: run mysql-ha pause, and SET GLOBAL super_read_only = ON"
+                f" on {self.primary.name}."
+            )
             return self._too_few_replicas(
                 f"{state.name} must be cloned, but cannot be removed from the membership record",
-                "Bring back or add another semi-sync replica first. Or accept an outage until the clone ends: run"
-                f" mysql-ha pause, and SET GLOBAL super_read_only = ON on {self.primary.name}. Then run again.",
+                f"Bring back or add another semi-sync replica first.{outage * self._can_commit_after_clone()}"
+                " Then run again.",
             )
         attached = [s for s in self.served if self._replicates_from_primary(s)]
         acknowledging = [s for s in attached if self._acknowledging(s) and s.server_uuid in self.registered]

@@ -77,6 +77,7 @@ def test_reinstalled_replica_does_not_acknowledge_after_a_rollback():
         pytest.param(7_006_844, id="a failover registers a reinstalled server without its sidecar"),
         pytest.param(7_009_276, id="the old primary of an interrupted switchover must fetch from a witness"),
         pytest.param(7_009_952, id="the only successor of a damaged primary is out of service"),
+        pytest.param(7_110_349, id="a replica is damaged while too few are left for any commit"),
     ],
 )
 def test_rare_history_ends_well(seed):
