@@ -20,7 +20,10 @@ _RECENT = 9
 
 
 class Period(NamedTuple):
-    """``steady_until``: the time before the period's first interval that does not count; without one, its end."""
+    """The retention period.
+
+    ``steady_until``: the time before its first interval that does not count; without one, its end.
+    """
 
     start: float
     steady_until: float
