@@ -17,6 +17,7 @@ from drills.withdrawal import incident as false_proof
 from harness import archive, keeper, manager
 from harness.backup_host import HOST as BACKUP_HOST
 from harness.manager import CONTROL_HOST
+from lab.process import wait_until
 
 Case = Callable[[Incident], Iterator[Check]]
 _BEYOND_WRITE_STALL = 15.0
@@ -157,8 +158,10 @@ def proof_withdrawn(it: Incident) -> Iterator[Check]:
     with false_proof.staged(it.stage.cluster) as stage:
         false_proof.happen(stage, false_proof.CASES["host_dies"])
         yield it.shows("A proof was withdrawn", within=false_proof.WITHIN)
-        for gtids in re.findall(r"mysql_ha_given_up=([\w:,-]+)", it.status())[:1]:
-            it.follow("A proof was withdrawn", 1, server=it.primary, gtids=gtids)
+        # The advice is to wait until the old primary's host has checked it.
+        given_up = re.compile(r"mysql_ha_given_up=([\w:,-]+)")
+        wait_until(lambda: bool(given_up.search(it.status())), deadline=60, what="the rejoin command", hint=it.status)
+        it.follow("A proof was withdrawn", 1, server=it.primary, gtids=given_up.findall(it.status())[0])
         yield from _acknowledge(it)
 
 
