@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import io
 import os
-from typing import Any, BinaryIO, Iterator, Optional, Protocol, Sequence, Union
+from typing import Any, BinaryIO, ContextManager, Iterator, Optional, Protocol, Sequence, Union
 
 from ..errors import HaError
 from ..server.log_encryption import KEY_PROGRAM
@@ -181,14 +181,9 @@ def as_stream(source: Source) -> BinaryIO:
     return io.BufferedReader(_Reader(source), _CHUNK)
 
 
-@contextlib.contextmanager
-def encrypting(file: BinaryIO, key: Optional[Key]) -> Iterator[BinaryIO]:
-    """Yield the stream for the content of a new, empty file. Without a key, that is the file itself."""
-    if key is None:
-        yield file
-    else:
-        with io.BufferedWriter(_Writer(file, key), _CHUNK) as stream:
-            yield stream
+def encrypting(file: BinaryIO, key: Optional[Key]) -> ContextManager[BinaryIO]:
+    """Open the stream for the content of a new, empty file. Without a key, that is the file itself."""
+    return contextlib.nullcontext(file) if key is None else io.BufferedWriter(_Writer(file, key), _CHUNK)
 
 
 @contextlib.contextmanager

@@ -92,7 +92,11 @@ def test_sidecar_follows_its_server_without_a_restart(config, monkeypatch, encry
     witness = Witness(dataclasses.replace(config, server=("db2", 33062)))
     witness._save(source=orders.Source("db1", 3306, "user", "password"))
     append(witness.tail, transactions()[:3])
-    retention, answer = Retention(witness), lambda *_arguments, **_options: {"encrypts": encrypts}
+    retention = Retention(witness)
+
+    def answer(*_arguments, **_options):
+        return {"encrypts": encrypts}
+
     monkeypatch.setattr(retention, "_session", lambda _address: types.SimpleNamespace(one=answer, execute=answer))
     retention.poll()
     append(witness.tail, transactions()[3:])
