@@ -9,6 +9,6 @@ security_fixes:
     retention to at least the longest expiration (``docs/backup-offsite.md``).
 bugfixes:
   - >-
-    Retention removed almost every backup if the clocks of the primary and the backup host both jumped ahead. A backup with a wrong date no
+    Retention removed almost every backup if the clocks of the primary and the backup host both jumped ahead. A backup with a future date no
     longer displaces a newer or a long-term one.
   - With rclone 1.76, an object in ``DEEP_ARCHIVE`` or ``INTELLIGENT_TIERING`` no longer fails the whole download.
